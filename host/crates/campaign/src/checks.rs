@@ -9,7 +9,7 @@ use super::{Goal, Loader, Request, load_limit};
 use crate::subject::{Capabilities, Transport};
 use crate::trial::spec::{TestOptions, TestSpec};
 
-/// The checks that need nothing to be loaded.
+/// Validates the parts of a request that can be checked before its subject is loaded.
 pub(super) fn check(request: &Request, goal: Goal<'_>, loader: &dyn Loader) -> Result<()> {
     let (spec, capabilities) = (&request.spec, request.source.capabilities());
     let faults = spec.nemesis.clone().unwrap_or_default();
@@ -18,7 +18,8 @@ pub(super) fn check(request: &Request, goal: Goal<'_>, loader: &dyn Loader) -> R
         "a hunt needs virtual time, because real time allows too few runs; pass --plugin, or --program with the source of a program"
     );
     if let Goal::Replay(scenario) = goal {
-        // A scenario lists its load and faults, and may have been recorded on another kind of subject.
+        // A replay skips the option checks below, because a scenario lists its own operations and faults, and
+        // may have been recorded on another kind of subject.
         scenario.check_expectation()?;
     } else {
         load_limit::check(request, loader)?;
@@ -49,7 +50,7 @@ pub(super) fn check(request: &Request, goal: Goal<'_>, loader: &dyn Loader) -> R
     check_transport(spec, &faults, capabilities.transport)
 }
 
-/// Rejects a test that reads node state, if the subject does not expose it.
+/// Rejects a test that reads node state if the subject does not run in virtual time.
 pub(super) fn check_inspection(test: &Test, capabilities: Capabilities) -> Result<()> {
     let workload = &test.workload;
     ensure!(
@@ -64,8 +65,10 @@ pub(super) fn check_inspection(test: &Test, capabilities: Capabilities) -> Resul
 }
 
 impl Request {
-    /// Rejects the options of plugins, if the subject is not one. A replay is exempt, so that a program can follow a plugin's
-    /// schedule; a front end calls this for the options that the user adds to it.
+    /// Rejects plugin-only options if the subject is not a plugin.
+    ///
+    /// The options stored in a scenario are not checked, so that a program can replay a plugin's schedule.
+    /// For a replay, the front end calls this method on only the options that the user passed.
     pub fn check_plugin_options(&self) -> Result<()> {
         let Capabilities { settings, virtual_time, .. } = self.source.capabilities();
         if settings {
@@ -81,7 +84,8 @@ impl Request {
                 return;
             }
             spec.vary.clear();
-            // Workload components have these limits too.
+            // These two limits also apply to workload components, so allow them unless the workload is built
+            // in.
             if workload::Descriptor::named(&spec.workload).is_some() {
                 spec.max_memory = default.max_memory;
                 spec.event_timeout = default.event_timeout;
@@ -124,7 +128,7 @@ fn check_real_time(spec: &TestSpec, faults: &Faults) -> Result<()> {
     Ok(())
 }
 
-/// Rejects the message faults that a real transport cannot have.
+/// Rejects the faults and network options that the given transport does not support.
 fn check_transport(spec: &TestSpec, faults: &Faults, transport: Transport) -> Result<()> {
     if transport == Transport::Simulated {
         return Ok(());
@@ -154,7 +158,7 @@ fn check_transport(spec: &TestSpec, faults: &Faults, transport: Transport) -> Re
     Ok(())
 }
 
-/// The faults that have one of these requirements.
+/// Returns the faults that have any of the given requirements.
 fn requiring(requirements: &[Requirement]) -> impl Iterator<Item = Fault> {
     Fault::all().filter(|fault| requirements.contains(&describe(*fault).requires))
 }

@@ -1,5 +1,8 @@
-//! The released `Subject` enum and `Trial`, as adapters over [`subject::Subject`] and [`trial::Trial`]. The host itself does not use
-//! them. They are in this crate because released methods of its types take them.
+//! Keeps the `Subject` enum and `Trial` struct of earlier releases working, as adapters over
+//! [`subject::Subject`] and [`trial::Trial`].
+//!
+//! The host itself does not use the adapters. They are in this crate because released methods of the crate's
+//! types take them as arguments.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -28,26 +31,26 @@ use crate::trial::swarm::Swarm;
 use crate::trial::{self, Keeping, Outcome};
 use crate::{hunt_defaults, subject};
 
-/// What is put to the test.
+/// The code under test.
 pub enum Subject {
-    /// Plugins in this process and in virtual time.
+    /// A plugin that runs in this process, in virtual time.
     Plugin {
-        /// What it is called, and how to know it again.
+        /// The plugin's name and hash.
         name: PluginName,
-        /// What nodes run.
+        /// The compiled plugin that the nodes run.
         plugin: Box<Plugin>,
-        /// For what it is swapped, if it is.
+        /// The plugin that a swap installs, if the test has swaps.
         successor: Option<Box<Plugin>>,
-        /// How nodes are set up.
+        /// The limits, timeouts and settings of each node.
         setup: Setup,
     },
-    /// Processes, in real time.
+    /// A native program that runs as one process per node, in real time.
     Program(Program),
     /// An ordinary stdio program, compiled to WebAssembly and run in virtual time.
     SimulatedProgram {
-        /// Its path, and the hash of its code.
+        /// The program's path and the hash of its code.
         name: PluginName,
-        /// What nodes run.
+        /// The compiled program that the nodes run.
         program: Box<SimulatedProgram>,
     },
 }
@@ -61,7 +64,7 @@ impl Subject {
         }
     }
 
-    /// Whether the same decisions always give the same run.
+    /// Whether the same seed or schedule always produces the same run.
     pub fn is_deterministic(&self) -> bool {
         self.current().is_deterministic()
     }
@@ -86,18 +89,19 @@ impl Subject {
     }
 }
 
-/// A test and its subject.
+/// A test configuration together with the code that it tests.
 pub struct Trial {
-    /// The test. Its seed is that of the first run.
+    /// The test configuration, with the seed of the first run.
     pub test: Test,
-    /// What is tested.
+    /// The code under test.
     pub subject: Subject,
-    /// How the options vary between seeds, if they do.
+    /// The swarm configuration, which varies the options for each seed. `None` if all seeds use the same
+    /// options.
     pub swarm: Option<Swarm>,
 }
 
 impl Trial {
-    /// Fails if the workload cannot work with the test's options.
+    /// Creates a trial. Fails if the workload does not support the test's options.
     pub fn new(test: Test, subject: Subject) -> Result<Trial> {
         Ok(Trial::of(trial::Trial::new(test, subject.current())?, subject))
     }
@@ -107,27 +111,30 @@ impl Trial {
         Ok(Trial::of(self.current().replaying(scenario)?, self.subject))
     }
 
-    /// The test of a seed.
+    /// Returns the test configuration for the given seed.
     pub fn test_of(&self, seed: Seed) -> Test {
         self.current().test_of(seed)
     }
 
-    /// Runs the test with a seed and checks it.
+    /// Runs the test with the given seed, and checks the run.
     pub fn run(&self, seed: Seed, progress: &mut dyn FnMut(Progress)) -> Outcome {
         self.current().run(seed, progress)
     }
 
-    /// Runs a variant of the test, whose options suit its workload.
+    /// Runs and checks `test` instead of the trial's own test. The workload must support the options of
+    /// `test`.
     pub fn run_as(&self, test: &Test, progress: &mut dyn FnMut(Progress)) -> Outcome {
         self.subject.current().run(test, progress)
     }
 
-    /// Adds the nodes' events and states to a run that is not valid, by running it again with inspection.
+    /// If the run in `outcome` is not valid, repeats it with state inspection enabled, and adds the nodes'
+    /// events and states to `outcome`.
     pub fn look_inside(&self, test: &Test, outcome: &mut Outcome) {
         self.current().look_inside(test, outcome);
     }
 
-    /// Runs a test and records every event of its nodes. If `schedule` is the file of a stored run, the result is compared with it.
+    /// Runs a test and records every event of its nodes. If `schedule` is the schedule file of a stored run,
+    /// also compares the new run with the stored run.
     pub fn run_recorded(
         &self,
         test: &Test,
@@ -177,13 +184,15 @@ impl Runner for Trial {
 }
 
 impl TestSpec {
-    /// Combines a [test](Self::test) of this spec with its subject. Swarm testing varies only unset options.
+    /// Creates a trial from a subject and a [test](Self::test) that was built from this spec. Swarm testing
+    /// varies only the options that the spec does not set.
     pub fn trial(&self, test: Test, subject: Subject) -> Result<Trial> {
         Ok(Trial::of(self.trial_on(test, subject.current())?, subject))
     }
 }
 
-/// Adds the defaults of a hunt to `spec` and returns its trial, which `build` creates.
+/// Adds a hunt's default options to `spec`, and returns the trial for the hunt. `build` creates a trial from
+/// a spec.
 pub fn apply(spec: &mut TestSpec, build: impl FnOnce(&TestSpec) -> Result<Trial>) -> Result<Trial> {
     let mut subject = None;
     let trial = hunt_defaults::apply(spec, |spec| {
@@ -196,12 +205,14 @@ pub fn apply(spec: &mut TestSpec, build: impl FnOnce(&TestSpec) -> Result<Trial>
 }
 
 impl Session {
-    /// Runs a test that has a schedule, and records all of it. `command` is the command line that opens this session again.
+    /// Opens a debugging session: replays the trial's schedule and records every event. `command` is the
+    /// command line that opens the same session again.
     pub fn open(trial: Trial, keeping: Keeping, command: String) -> Result<Session> {
         Session::open_schedule(trial, keeping, command, None)
     }
 
-    /// Like [`Session::open`]. If `schedule` is the file of a stored run, the session warns when the replay differs from that run.
+    /// Like [`Session::open`]. If `schedule` is the schedule file of a stored run, the session also warns
+    /// when the replay differs from the stored run.
     pub fn open_schedule(
         trial: Trial,
         keeping: Keeping,

@@ -1,29 +1,34 @@
-//! Offers a native run as a check on the simulator. A program's libraries may behave differently on
-//! WebAssembly, and a failure that needs no fault is easy to repeat in real time.
+//! Suggests a native run with which the user can confirm a failure that the simulator found.
+//!
+//! A program's libraries may behave differently on WebAssembly, and a failure that needs no fault is easy to
+//! reproduce in real time.
 
 use crate::Plan;
 use crate::trial::Outcome;
 use crate::trial::spec::TestSpec;
 use crate::verdict::is_limitation;
 
-/// The flags with which a native command ends, before its executable.
+/// The last flags of a suggested command for a native run. The path of the executable follows them.
 pub(crate) const NATIVE_FLAG: &str = "--run-here --bin";
 
-/// The advice for a run that has failed, if the nodes are simulated programs and had no fault.
+/// Suggests a command that repeats a failed run on native processes. Returns `None` unless the nodes were
+/// simulated programs and the run had no faults.
 pub fn advice(Plan { spec, trial, .. }: &Plan, Outcome { run, results, .. }: &Outcome) -> Option<String> {
     let network_faults = [spec.loss, spec.duplicate, spec.slow_links, spec.one_way_cuts];
     let had_faults =
         !run.faults.is_empty() || network_faults.iter().any(|probability| probability.get() > 0.0);
-    // A native run has no swarm configuration, and cannot check invariants.
+    // Suggest no native run if the test used swarm options or violated an invariant, because native runs
+    // support neither.
     let needs_simulator = spec.swarm.is_some() || !run.breaches.is_empty();
-    // The message of a limitation has the command already.
+    // If the run hit a limitation of the simulator, its error message already includes the native command.
     if had_faults || needs_simulator || is_limitation(results) {
         return None;
     }
     Some(format!("confirm: this run had no faults. {}", trial.subject.native_advice()?))
 }
 
-/// Like [`advice`], with the checks that `spec` has added to the plan's.
+/// Like [`advice`], but adds the `--strict` and `--protocol-violations` flags of `spec` to the command if
+/// they differ from the plan's.
 pub fn advice_with(plan: &Plan, outcome: &Outcome, spec: &TestSpec) -> Option<String> {
     let mut added = TestSpec::default();
     added.protocol_violations =

@@ -1,10 +1,14 @@
-//! Driver: one node, a written conversation, virtual time. The file shows what is sent to a node beside what it must
-//! send, so it is an example and a test at once, whatever language the plugin is in.
+//! Runs a transcript test, called a conversation, against one node in virtual time.
 //!
-//! A line that begins with `>` is a message to the node, one with `<` a message it sends; `+` lets time pass.
-//! Everything the node sends must be in the file, in that order; `"*"` stands for any value. `=` is what the node must show
-//! of its state, and `!` an assertion: one that is broken must be in the file as well. Empty lines and those that begin
-//! with `#` are for people.
+//! The transcript lists the messages that the node receives and the messages that it must send. It serves as
+//! both an example and a test, for a plugin in any language.
+//!
+//! The first character of a line gives its type: `>` sends a message to the node, `<` expects a message from
+//! the node, `+` advances time, `=` checks the node's state, and `!` expects an assertion. Empty lines and
+//! lines that start with `#` are ignored.
+//!
+//! The transcript must list every message that the node sends, in order, and every assertion that fails. In
+//! an expected message or state, `"*"` matches any value.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::fmt;
@@ -21,14 +25,15 @@ use rand_chacha::ChaCha8Rng;
 /// The wall clock when a conversation begins: 2000-01-01T00:00:00Z.
 const EPOCH_NS: u64 = 946_684_800 * 1_000_000_000;
 
-/// A world in which time passes only when the conversation says so, and chance is always the same.
+/// The node's environment in a conversation. Time advances only on `+` lines, and random numbers come from a
+/// fixed seed.
 pub struct Scripted {
     now_ns: u64,
     rng: ChaCha8Rng,
     disk: Memory,
-    /// Assertions that the node broke, as they are told, and the file has not mentioned yet.
+    /// The descriptions of failed assertions that no `!` line has matched yet.
     broken: VecDeque<String>,
-    /// What must happen now and then, and has.
+    /// The assertions that the node has satisfied at least once, each as `kind: name`.
     seen: BTreeSet<String>,
 }
 
@@ -62,12 +67,12 @@ impl Environment for Scripted {
     }
 }
 
-/// Where a conversation departed from its file, or where the file is malformed.
+/// The error of a conversation: the node did not behave as the transcript expects, or a line is malformed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Departure {
-    /// The line of the file, from 1.
+    /// The line number in the transcript, starting at 1. It is 0 if the node failed to start.
     pub line: usize,
-    /// What is wrong there.
+    /// A description of the error.
     pub reason: String,
 }
 
@@ -79,7 +84,8 @@ impl fmt::Display for Departure {
 
 impl std::error::Error for Departure {}
 
-/// Holds a conversation with a new node of this plugin. Returns how many messages the node has said.
+/// Runs the transcript in `text` against a new node of `plugin`. Returns the number of messages that the node
+/// sent.
 pub fn hold(
     plugin: &Plugin,
     limits: Limits,
@@ -105,7 +111,7 @@ pub fn hold(
 
 struct Talk {
     node: Node<Scripted>,
-    /// What the node has said and the file has not mentioned yet.
+    /// The messages that the node has sent and that no `<` line has matched yet.
     unheard: VecDeque<Value>,
     heard: usize,
 }
@@ -138,7 +144,7 @@ impl Talk {
         handled.map_err(|trap| death(&trap))
     }
 
-    /// Lets time pass, from one alarm to the next.
+    /// Advances virtual time by `time`, and fires each timer that becomes due on the way.
     fn wait(&mut self, time: &str) -> Result<(), String> {
         self.expect_silence()?;
         let time: Duration = humantime::parse_duration(time).map_err(|error| error.to_string())?;
@@ -169,7 +175,7 @@ impl Talk {
         }
     }
 
-    /// Compares what the node shows of its state. What is not mentioned does not matter.
+    /// Checks the node's state against `expected`. Fields that `expected` omits are ignored.
     fn look(&mut self, expected: &str) -> Result<(), String> {
         let expected = Value::from_json(expected).map_err(|error| format!("not JSON: {error}"))?;
         let shown = self.node.inspect().map_err(|trap| death(&trap))?;
@@ -182,7 +188,8 @@ impl Talk {
         }
     }
 
-    /// An assertion that the node has just broken, or one that must hold now and then, and has.
+    /// Checks that the node has just failed the `expected` assertion, or has satisfied it at some earlier
+    /// point.
     fn assert(&mut self, expected: &str) -> Result<(), String> {
         let Scripted { broken, seen, .. } = self.node.environment();
         match broken.front() {
@@ -208,7 +215,7 @@ impl Talk {
         let bytes = self.node.outbox().bytes().to_vec();
         self.node.outbox().clear();
         let text = String::from_utf8_lossy(&bytes);
-        // What cannot be read, since it is too deep, is kept as its text.
+        // Keep a message as a plain string if it is nested too deeply to parse.
         let read = |line| Value::from_json(line).unwrap_or_else(|_| Value::from(line));
         self.unheard.extend(text.lines().filter(|line| !line.is_empty()).map(read));
     }
@@ -219,7 +226,7 @@ fn death(trap: &Trap) -> String {
     format!("the node crashed: {}{}", trap.reason, frames.collect::<String>())
 }
 
-/// Whether a state is as expected, as far as anything is expected.
+/// Whether `state` matches `expected`. Maps in `state` may have additional keys.
 fn includes(expected: &Value, state: &Value) -> bool {
     match (expected, state) {
         (Value::Map(expected), Value::Map(_)) => {
@@ -229,7 +236,7 @@ fn includes(expected: &Value, state: &Value) -> bool {
     }
 }
 
-/// Whether a value is as expected. The order of keys does not matter; `"*"` expects anything.
+/// Whether `said` equals `expected`. The order of keys is ignored, and an expected `"*"` matches any value.
 fn matches(expected: &Value, said: &Value) -> bool {
     match (expected, said) {
         (Value::Str(any), _) if **any == *"*" => true,
@@ -243,7 +250,8 @@ fn matches(expected: &Value, said: &Value) -> bool {
             expected.len() == said.len()
                 && expected.iter().zip(said).all(|(value, said)| matches(value, said))
         }
-        // Some languages have only one kind of number, which is exact up to 2^53.
+        // Some languages have only floating-point numbers, so an integer matches an equal float. Floats
+        // represent integers exactly up to 2^53.
         (Value::Int(whole), Value::Float(number)) | (Value::Float(number), Value::Int(whole)) => {
             whole.unsigned_abs() <= 1 << f64::MANTISSA_DIGITS && *whole as f64 == *number
         }
@@ -268,7 +276,7 @@ mod tests {
         assert!(!matches(r#"{"a": 1}"#, r#"{"a": 1, "b": 2}"#));
         assert!(!matches("[1, 2]", "[2, 1]"));
         assert!(!matches(r#"{"a": "x"}"#, r#"{"a": "*"}"#));
-        // One more than numbers of 64 bits with a fraction can say.
+        // 2^53 + 1 is the smallest positive integer that an `f64` cannot represent.
         assert!(!matches("9007199254740993", "9007199254740992"));
         assert!(!matches("9007199254740993", "9007199254740992.0"));
         assert!(!matches(

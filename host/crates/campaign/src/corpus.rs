@@ -1,4 +1,5 @@
-//! What a hunt keeps in a folder: the small runs that it found, as scenarios, and how far it has come.
+//! The corpus of a hunt: a directory that holds the hunt's failing runs as scenario files, and progress files
+//! from which a later hunt resumes.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -18,21 +19,22 @@ use crate::trial::scenario::Scenario;
 use crate::trial::spec::TestSpec;
 use crate::verdict::{Criteria, RunResult, Verdict};
 
-/// The extension of the files that say how far each shard has come. Every `.json` file is a scenario.
+/// The extension of the files that record each shard's progress. It is not `json`, because every `.json` file
+/// in a corpus is read as a scenario.
 const PROGRESS: &str = "progress";
 
 pub(super) struct Corpus {
     folder: PathBuf,
-    /// What the hunt is about.
+    /// The test options that the user gave the hunt.
     spec: TestSpec,
-    /// BLAKE3 of the component.
+    /// The BLAKE3 hash of the code under test.
     plugin: Option<String>,
-    /// The arguments of a program.
+    /// The command-line arguments of the program under test.
     arguments: Vec<String>,
-    /// The seed with which it was told to begin.
+    /// The `--seed` at which the user started the hunt, if any.
     seed: Option<u64>,
     shard: Shard,
-    /// What this hunt has written: where, and what.
+    /// The path and contents of the scenario file that this hunt wrote for each problem.
     written: BTreeMap<Problem, (PathBuf, Vec<u8>)>,
 }
 
@@ -40,7 +42,7 @@ pub(super) struct Corpus {
 struct Progress {
     flags: String,
     plugin: Option<String>,
-    /// Absent in the files of releases that did not record them.
+    /// The program's arguments. `None` in files from older releases, which did not record them.
     #[serde(default)]
     arguments: Option<Vec<String>>,
     #[serde(default)]
@@ -52,12 +54,12 @@ struct Progress {
     tally: Tally,
 }
 
-/// What the scenarios of a corpus show about the subject of a hunt.
+/// The result of replaying a corpus's scenarios on the code under test.
 #[derive(Default)]
 pub(super) struct ReplaySummary {
-    /// The anomalies that occur, and the targets that are missed.
+    /// The anomalies that the replays showed, and the performance targets that they missed.
     pub failures: Vec<String>,
-    /// Why a scenario has no verdict, if one has none.
+    /// If a scenario could not be replayed to a verdict, the reason.
     pub without_verdict: Option<String>,
 }
 
@@ -74,7 +76,8 @@ impl ReplaySummary {
             (Verdict::Missed, _) => {
                 self.failures.push(format!("missed {}", targets::named(&criteria.missed(results))));
             }
-            // The bug is fixed. Few operations succeed in a shrunk run.
+            // The scenario's bug is fixed. This includes a replay that is invalid only because too few
+            // operations succeeded, which is normal for a shrunk run.
             (Verdict::Unexpected, Some(_)) if results.valid == Valid::True || results.is_merely_undone() => {}
             _ if gravest.is_some() => self.failures.extend(gravest),
             _ => {
@@ -86,7 +89,8 @@ impl ReplaySummary {
 }
 
 impl Corpus {
-    /// Opens or creates a corpus, and returns the tally from which the hunt continues: `fresh` if the subject has changed.
+    /// Opens or creates a corpus. Also returns the tally from which the hunt resumes, which is `fresh` if the
+    /// corpus has no progress for this version of the code.
     pub fn open(
         campaign: &Campaign<'_>,
         folder: &Path,
@@ -97,7 +101,8 @@ impl Corpus {
         let Plan { request, trial, .. } = campaign.plan;
         let mut corpus = Corpus {
             folder: folder.to_owned(),
-            // What a hunt adds may be other words in another version.
+            // Record only the user's options, because the defaults that a hunt adds may differ between
+            // releases.
             spec: request.spec.clone(),
             plugin: trial.subject.name().and_then(|name| name.hash.clone()),
             arguments: request.arguments.iter().map(|word| word.to_string_lossy().into_owned()).collect(),
@@ -112,13 +117,14 @@ impl Corpus {
         Ok((corpus, tally))
     }
 
-    /// Whether a progress file is about the same code, with the same arguments.
+    /// Whether `progress` was recorded for the same code and program arguments as this hunt.
     fn has_subject_of(&self, progress: &Progress) -> bool {
         progress.plugin == self.plugin
             && progress.arguments.as_ref().is_none_or(|words| *words == self.arguments)
     }
 
-    /// What this shard adds to the names of its files, so that corpora can be copied together.
+    /// The suffix of this shard's file names. It prevents name clashes when the corpora of several shards are
+    /// copied into one directory.
     fn suffix(&self) -> String {
         self.shards().map(|count| format!("-shard-{}-of-{count}", self.shard.index())).unwrap_or_default()
     }
@@ -143,13 +149,13 @@ impl Corpus {
         Ok(files)
     }
 
-    /// Reads a progress file, which must be of a hunt with the same flags.
+    /// Reads a progress file. Fails if it was written by a hunt with different flags.
     fn read_progress(&self, file: &Path) -> Result<Progress> {
         let text = glomers_checker::input::read_text(file)
             .with_context(|| format!("cannot read {}", file.display()))?;
         let before: Progress = serde_json::from_str(&text)
             .with_context(|| format!("{} is not a hunt progress file", file.display()))?;
-        // A hunt continues under a newer process model.
+        // Ignore the version of the process model, so that a hunt can resume under a newer version.
         let is_same = |mut spec: TestSpec| {
             spec.process_model = self.spec.process_model;
             spec == self.spec
@@ -163,8 +169,8 @@ impl Corpus {
         Ok(before)
     }
 
-    /// Continues behind the seeds that hunts with another number of shards have tried, unless `--seed` says where.
-    /// Returns the number of runs by other shards.
+    /// Advances `tally.next` past the seeds that hunts with a different shard count have tried, unless the
+    /// user passed a different `--seed`. Returns the number of runs that other shards have recorded.
     fn skip_other_shards(&self, tally: &mut Tally) -> Result<u64> {
         let mut runs = 0;
         for file in self.files(PROGRESS)?.into_iter().filter(|file| *file != self.progress_file()) {
@@ -180,7 +186,8 @@ impl Corpus {
         Ok(runs)
     }
 
-    /// How far the hunt has come.
+    /// Returns the tally in this shard's progress file, or `fresh` if the file is missing or belongs to other
+    /// code.
     fn go_on(&mut self, fresh: Tally) -> Result<Tally> {
         let file = self.progress_file();
         if !file.exists() {
@@ -190,7 +197,7 @@ impl Corpus {
         if !self.has_subject_of(&before) {
             return Ok(fresh);
         }
-        // The same command goes on; another seed is a wish to begin there.
+        // Resume at the saved seed, unless the user passed a new `--seed` to start from.
         let next = if self.seed.is_none_or(|seed| before.seed == Some(seed)) {
             before.tally.next
         } else {
@@ -200,7 +207,7 @@ impl Corpus {
         Ok(Tally { next, ..before.tally })
     }
 
-    /// Replays every scenario on the subject of the hunt, until the deadline.
+    /// Replays the corpus's scenarios on the code under test. Stops early at the deadline.
     pub fn replay(
         &self,
         campaign: &Campaign<'_>,
@@ -224,8 +231,11 @@ impl Corpus {
         Ok(summary)
     }
 
-    /// Keeps a small run, in the place of a larger one that this hunt has written. Nothing else is ever overwritten: it may be a test
-    /// by now.
+    /// Copies a scenario for `problem` into the corpus.
+    ///
+    /// If this hunt has already written a scenario for the problem, and that file is unmodified, the new
+    /// scenario replaces it. No other file is overwritten, because the user may rely on it as a regression
+    /// test.
     pub fn keep(&mut self, problem: &Problem, schedule: &Path) -> Result<()> {
         let text =
             store::file::read(schedule).with_context(|| format!("cannot read {}", schedule.display()))?;
@@ -237,7 +247,7 @@ impl Corpus {
         Ok(())
     }
 
-    /// A file that is not there yet, named after a problem.
+    /// Returns an unused path in the corpus, with a file name derived from `problem`.
     fn free_place(&self, problem: &Problem) -> PathBuf {
         let letters = |c: char| if c.is_ascii_alphanumeric() { c } else { '-' };
         let name: String = problem.to_string().chars().map(letters).take(80).collect();
@@ -248,7 +258,7 @@ impl Corpus {
         places.find(|place| place.symlink_metadata().is_err()).expect("there are more numbers than files")
     }
 
-    /// Notes how far the hunt has come.
+    /// Writes the tally to this shard's progress file.
     pub fn save(&self, tally: &Tally) -> Result<()> {
         let Corpus { spec, plugin, seed, .. } = self;
         let progress = Progress {
@@ -261,7 +271,8 @@ impl Corpus {
         };
         let text = serde_json::to_string(&progress)?;
         let file = self.progress_file();
-        // Whole or not at all: a second Ctrl-C must not lose what was there.
+        // Replace the file atomically, so that a second Ctrl-C during the write cannot destroy the saved
+        // progress.
         replace_file(&file, text.as_bytes())
     }
 }

@@ -1,4 +1,5 @@
-//! Selects the problem to shrink, and stores the shrunk run as a scenario with a narrated trace.
+//! Selects the problem to shrink, and stores the shrunk run as a scenario, with a timeline that describes its
+//! events.
 
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering::Relaxed;
@@ -19,12 +20,15 @@ use crate::trial::spec::shell::quoted_path;
 use crate::trial::{Keeping, Kept, Outcome, Trial, scenario};
 use crate::verdict::RunResult;
 
-/// What to look for in smaller runs.
+/// Returns the most serious problem of a run. Shrinking looks for smaller runs that have the same problem.
 pub fn what_is_wrong(outcome: &Outcome) -> Option<Problem> {
     outcome.results.gravest().map(Finding::problem)
 }
 
-/// Why runs that show this are not made small, if that is so. One `cas` on an empty store succeeds nowhere.
+/// Returns an explanation if runs with this problem must not be shrunk.
+///
+/// "No operation succeeded" is such a problem: shrinking could reduce the run to one `cas` on an empty store,
+/// which fails on a correct system too.
 pub fn why_large(problem: &Problem) -> Option<String> {
     (problem.kind == Anomaly::NoSuccess).then(|| {
         format!(
@@ -42,17 +46,17 @@ pub struct Counterexample {
     pub story: Vec<String>,
     /// The stored files.
     pub kept: Kept,
-    /// The result of shrinking.
+    /// The shrinker's result: the smallest run that it found, and its statistics.
     pub shrunk: Shrunk,
 }
 
 impl Counterexample {
-    /// Its schedule, by which it can be done again.
+    /// The path of the schedule file that replays the counterexample.
     pub fn schedule(&self) -> PathBuf {
         schedule_in(&self.kept.folder)
     }
 
-    /// The description followed by the timeline, one event per line.
+    /// Returns the description of the anomaly, followed by the timeline with one event per line.
     pub fn narrative(&self) -> String {
         let events: String = self.story.iter().map(|event| findings::line("    ", event)).collect();
         let heading = if events.is_empty() { "" } else { "\n  timeline:\n" };
@@ -64,19 +68,23 @@ fn schedule_in(folder: &Path) -> PathBuf {
     store::file::find(&folder.join(scenario::NAME))
 }
 
-/// A run of a candidate, exactly as `host test --schedule` will repeat it.
+/// A run of a shrinking candidate, executed exactly as `host test --schedule` will replay it.
 pub(crate) struct Replay {
-    /// The flags of its scenario.
+    /// The options that the scenario file will record.
     spec: TestSpec,
     test: Test,
     pub outcome: Outcome,
 }
 
 impl Replay {
-    /// Runs a candidate of `spec`. The test is rebuilt from the flags that will be stored, so that nothing else can affect
-    /// the run: a fault that the schedule no longer contains, for example, would still be healed in the history.
+    /// Runs `candidate`, which was derived from `spec`.
     ///
-    /// `known` has the [fingerprints](crate::trial::rerun::fingerprint) of earlier runs. If the candidate's is among them, it runs only once.
+    /// The test is rebuilt from the flags that the scenario will record, so that the stored run matches a
+    /// later replay. Otherwise, for example, the history would still show the healing of a fault that
+    /// shrinking has removed.
+    ///
+    /// `known` holds the [fingerprints](crate::trial::rerun::fingerprint) of earlier runs. If this run
+    /// matches one of them, state inspection has not changed it, and no second run is needed to check that.
     pub fn of(
         spec: &TestSpec,
         trial: &Trial,
@@ -88,12 +96,13 @@ impl Replay {
         let mut test = spec.test(original.workload, original.seed)?;
         (test.script, test.given_up) = (original.script, original.given_up);
         test.inspection.remembers |= original.inspection.remembers;
-        // A replay loads these along with its subject.
+        // `spec.test` does not set these fields. A real replay fills them in when it loads its subject, so
+        // copy them here.
         test.inspection.invariants = original.inspection.invariants;
         test.variation.versions = original.variation.versions;
         test.variation.settings = original.variation.settings;
         test.variation.environment = original.variation.environment;
-        // The user is waiting for this one run.
+        // Do not spend time optimizing the code for a single run, because the user is waiting for the result.
         let _limit = trial.subject.limit_optimization(Duration::ZERO);
         let outcome = trial.run_with_states(&test, known);
         ensure!(!test.given_up.load(Relaxed), "the run was cancelled");
@@ -109,7 +118,8 @@ impl Replay {
             None => problem.kind.title().to_owned(),
         };
         if problem.kind.is_mere_unavailability() {
-            // Here the errors of the nodes are the evidence.
+            // When operations merely failed, the nodes' error replies explain why, so add them to the
+            // description.
             let errors =
                 outcome.results.errors.findings.iter().find(|finding| finding.kind == Anomaly::ErrorReply);
             text.extend(errors.map(|finding| findings::line("  ", &finding.text)));

@@ -1,4 +1,5 @@
-//! Ends a phase of a campaign, including its runs in progress, at a time limit or an interrupt.
+//! Ends a phase of a campaign when its time limit expires or the user interrupts. Runs in progress are
+//! cancelled too.
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
@@ -9,15 +10,16 @@ use std::time::{Duration, Instant};
 
 use glomers_simulator::Test;
 
-/// How often the clock and the interrupt are checked on behalf of runs in progress.
+/// How often the watcher thread checks the time limit and the interrupt flag.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-/// The end of a phase.
+/// The time limit of one phase of a campaign. An interrupt makes it expire at once.
 pub(super) struct Deadline {
     limit: Limit,
-    /// Set soon after the limit is reached. A run that sees it stops, and its result is meaningless.
+    /// Set shortly after the deadline expires. Runs in progress then stop early, and their results must be
+    /// discarded.
     pub cancelled: Arc<AtomicBool>,
-    /// Dropping it ends the thread that sets `cancelled`.
+    /// Dropping this sender ends the watcher thread, which sets `cancelled`.
     _watcher: Sender<()>,
 }
 
@@ -39,7 +41,7 @@ impl Limit {
 }
 
 impl Deadline {
-    /// Starts the clock.
+    /// Creates a deadline that expires after `budget`, or as soon as `interrupt` is set.
     pub fn new(budget: Duration, interrupt: &Arc<AtomicBool>) -> Deadline {
         let limit = Limit { began: Instant::now(), budget, interrupt: interrupt.clone() };
         let (cancelled, (sender, dropped)) = (Arc::<AtomicBool>::default(), mpsc::channel());
@@ -55,7 +57,7 @@ impl Deadline {
         Deadline { limit, cancelled, _watcher: sender }
     }
 
-    /// The time that is left: none after an interrupt.
+    /// The time until the deadline. It is zero after an interrupt.
     pub fn remaining(&self) -> Duration {
         self.limit.remaining()
     }
@@ -64,12 +66,13 @@ impl Deadline {
         self.remaining().is_zero()
     }
 
-    /// The same test, with runs that stop at this deadline.
+    /// Returns `test`, changed so that its runs stop at this deadline.
     pub fn bound(&self, test: Test) -> Test {
         Test { given_up: self.cancelled.clone(), ..test }
     }
 
-    /// Whether a run of a [bound](Self::bound) test may have been cut short.
+    /// Whether the deadline has cancelled the runs of the tests returned by [`bound`](Self::bound). If so,
+    /// their results may be incomplete.
     pub fn has_cancelled(&self) -> bool {
         self.cancelled.load(Relaxed)
     }

@@ -1,4 +1,4 @@
-//! What a campaign reports while it works.
+//! The progress events that a campaign sends to its listener.
 
 use std::path::Path;
 use std::time::Duration;
@@ -17,36 +17,37 @@ use crate::trial::Outcome;
 use crate::trial::scenario::Scenario;
 use crate::verdict::{Criteria, RunResult};
 
-/// A step of a campaign.
+/// A progress event of a campaign.
 #[derive(Clone, Copy)]
 #[non_exhaustive]
 pub enum Event<'a> {
     /// A run of a sweep or a hunt has finished. Sent from the thread that ran it.
     RunFinished(&'a Test, &'a Outcome),
-    /// A run of a sweep shows no anomaly. It may still miss a target.
+    /// A run of a sweep has finished without an anomaly. The run may still have missed a performance target.
     SeedValid(Seed, &'a Results),
     /// A run of a sweep has not passed.
     SeedFailed {
-        /// The test of the seed.
+        /// The test configuration of the failed seed.
         test: &'a Test,
-        /// Its run.
+        /// The run's outcome and verdict.
         run: &'a RunResult,
-        /// Whether no other run has failed in this way yet.
+        /// Whether this is the sweep's first failure of its kind.
         is_new: bool,
     },
-    /// The corpus records this many runs by other shards.
+    /// The corpus records that other shards of the hunt have completed this many runs.
     OtherShards(u64),
     /// A scenario of the corpus has been replayed.
     CorpusReplayed(&'a Scenario, &'a Criteria, &'a RunResult),
     /// The corpus has been replayed, and the search begins.
     SearchStarted,
-    /// A hunt has counted a run, with its assertions and warnings. Sent in seed order.
+    /// A hunt has added a run to its tally. Carries the run's seed, assertions and warnings. These events are
+    /// sent in seed order.
     RunCounted(Seed, &'a Assertions, &'a [Finding]),
-    /// A hunt has finished a batch of runs, and has this many findings.
+    /// A hunt has finished a batch of runs. Carries the tally and the number of findings so far.
     HuntProgress(&'a Tally, usize),
-    /// A hunt has found a new anomaly. The outcome is that of the run that it stores next.
+    /// A hunt has found a new anomaly. Carries the outcome of the failing run, which the hunt stores next.
     Found(&'a Found, &'a Outcome),
-    /// The run of a finding is in this folder, not yet shrunk.
+    /// A hunt has stored a failing run in this directory, before shrinking it.
     Stored(&'a Path),
     /// A failing run could not be stored. The campaign continues.
     NotStored(Seed, &'a anyhow::Error),
@@ -54,7 +55,7 @@ pub enum Event<'a> {
     Shrinking(Size),
     /// A shrunk run has been stored.
     Shrunk {
-        /// The anomaly that it shows.
+        /// The anomaly that the shrunk run shows.
         problem: &'a Problem,
         /// The stored run.
         counterexample: &'a Counterexample,
@@ -63,10 +64,11 @@ pub enum Event<'a> {
         /// How long shrinking took.
         wall: Duration,
     },
-    /// The hunt's time is up, so the run in this folder is not shrunk.
+    /// The hunt's time is up, so the failing run in this directory will not be shrunk.
     NoTimeToShrink(&'a Path),
-    /// A counterexample is still large, so other runs with its anomaly are shrunk.
+    /// A counterexample is still large after shrinking, so the hunt shrinks other runs that have the same
+    /// anomaly.
     ShrinkingOthers(&'a Problem),
-    /// None of them became smaller.
+    /// None of the other runs that [`Event::ShrinkingOthers`] announced gave a smaller counterexample.
     NoneSmaller,
 }

@@ -1,4 +1,5 @@
-//! A whole hunt: replays the corpus, searches, and stores and shrinks each finding.
+//! Runs a hunt: replays the scenarios in the corpus, searches for new failures, and stores and shrinks each
+//! finding.
 
 mod evidence;
 
@@ -28,16 +29,18 @@ use crate::verdict::Verdict;
 /// The time limit for shrinking one finding.
 const SHRINK_TIME_PER_FINDING: Duration = Duration::from_secs(20);
 
-/// The number of findings that are shrunk. Later ones are only stored.
+/// The maximum number of findings that a hunt shrinks. Further findings are stored without shrinking.
 const MAX_SHRUNK: usize = 5;
 
-/// A third of the mutants of the bug benchmark need more runs than this.
+/// A hunt with fewer runs than this has hardly searched: a third of the mutants in the bug benchmark need
+/// more runs to be found.
 const FEW_RUNS: u64 = 100;
 
-/// The limits of a hunt, and where it resumes.
+/// The options of a hunt: its limits, its corpus and its shard.
 #[derive(Clone, Debug)]
 pub struct HuntOptions {
-    /// The time limit for the plan's preparatory runs, replaying the corpus, searching and shrinking together.
+    /// The total time limit. It covers the plan's preparatory runs, the replay of the corpus, the search and
+    /// shrinking.
     pub budget: Duration,
     /// The maximum number of runs.
     pub runs: Option<u64>,
@@ -45,9 +48,9 @@ pub struct HuntOptions {
     pub events: Option<u64>,
     /// Whether to stop at the first finding, without shrinking it.
     pub stops_at_first: bool,
-    /// The directory for scenarios and progress.
+    /// The corpus directory, in which the hunt saves failing scenarios and its progress.
     pub corpus: Option<PathBuf>,
-    /// The share of the seeds to try.
+    /// The subset of the seeds that this hunt tries, when the search is split between several hunts.
     pub shard: Shard,
 }
 
@@ -70,17 +73,17 @@ impl Default for HuntOptions {
 pub struct HuntSummary {
     /// The totals, including those of earlier hunts with the same corpus.
     pub tally: Tally,
-    /// The runs of this hunt.
+    /// The number of runs in this hunt, excluding earlier hunts.
     pub runs: u64,
     /// The time spent searching.
     pub search_time: Duration,
     /// The new anomalies, in the order of their seeds.
     pub findings: Vec<Found>,
-    /// Set if the hunt cannot pass even without a finding.
+    /// The reason why the hunt cannot pass even if it finds nothing, if there is such a reason.
     pub inconclusive: Option<Inconclusive>,
-    /// Why it proves little even if it passes, and the seed that shows this.
+    /// A seed and an explanation, if that seed's run shows that a pass would be weak evidence.
     pub doubt: Option<(u64, String)>,
-    /// The combinations of its faults that no run of this hunt had.
+    /// The combinations of enabled faults that did not occur in any run of this hunt.
     pub unreached: Vec<Combination>,
     /// Whether a node called a service in any run of this hunt.
     pub calls_services: bool,
@@ -92,12 +95,12 @@ pub struct HuntSummary {
 pub struct Inconclusive {
     /// The reason, in one line.
     pub reason: String,
-    /// The causes that the first run shows.
+    /// Lines that explain the reason, taken from the first run.
     pub causes: Vec<String>,
 }
 
 impl HuntSummary {
-    /// Whether it passes after so few runs that it would have missed many bugs.
+    /// Whether the hunt passed, but with so few runs that it would have missed many bugs.
     pub fn has_hardly_searched(&self) -> bool {
         self.verdict().is_pass() && self.tally.runs < FEW_RUNS
     }
@@ -110,7 +113,8 @@ impl HuntSummary {
 }
 
 impl Campaign<'_> {
-    /// Hunts until a limit is reached. `loader` loads what the scenarios of the corpus name.
+    /// Runs a hunt until it reaches one of its limits. `loader` loads the plugins and workloads that the
+    /// corpus's scenarios need.
     pub fn hunt(&self, options: &HuntOptions, loader: &dyn Loader) -> Result<HuntSummary> {
         let Preparation { elapsed, obstacle, .. } = &self.plan.preparation;
         if obstacle.is_some() {
@@ -152,7 +156,8 @@ impl Campaign<'_> {
         Ok(HuntSummary { doubt: doubts.of_hunt(), calls_services, ..summary })
     }
 
-    /// Records a finished run, on the thread that ran it.
+    /// Adds a finished run to `evidence` and notifies the listener. Called on the thread that executed the
+    /// run.
     fn observe(&self, test: &Test, outcome: &Outcome, evidence: &Mutex<Evidence>) {
         let is_failure =
             outcome.results.gravest().is_some_and(|finding| !finding.kind.is_mere_unavailability());
@@ -162,14 +167,16 @@ impl Campaign<'_> {
         self.emit_from_callback(Event::RunFinished(test, outcome), evidence);
     }
 
-    /// Emits an event where an error cannot be returned, and keeps the first error.
+    /// Emits an event from a callback that cannot return an error. The listener's first error is saved in
+    /// `evidence` instead.
     fn emit_from_callback(&self, event: Event<'_>, evidence: &Mutex<Evidence>) {
         if let Err(error) = self.emit(event) {
             lock(evidence).listener_error.get_or_insert(error);
         }
     }
 
-    /// Runs batches until a limit is reached, and handles their findings. The summary has only totals and findings.
+    /// Runs batches of seeds until a limit is reached, and stores and shrinks their findings. The caller
+    /// fills in the summary's `inconclusive`, `doubt` and `calls_services` fields.
     fn search(
         &self,
         hunt: &mut Hunt<'_>,
@@ -181,7 +188,7 @@ impl Campaign<'_> {
         let (runs_before, events_before) = (hunt.tally.runs, hunt.tally.events);
         let (mut findings, mut search_time) = (Vec::new(), Duration::ZERO);
         while lock(evidence).listener_error.is_none() {
-            // Runs that wait to be shrunk need some of the time.
+            // If failing runs are waiting to be shrunk, end the search early enough to leave time for them.
             let has_waiting_runs = hunt.wanted.iter().any(|wanted| !wanted.others.is_empty());
             let reserve = if has_waiting_runs {
                 self.time_per_finding().min(options.budget / 4)
@@ -196,13 +203,15 @@ impl Campaign<'_> {
             if is_over() || runs_left == 0 || has_enough_events || has_enough_findings {
                 break;
             }
-            // A batch ends at its first finding, so that the remaining runs do not delay it.
+            // A batch stops at its first finding, so that the finding is reported without waiting for the
+            // remaining runs.
             let began = Instant::now();
             let found = hunt.go_on(runs_left, true, &is_over, |seed, assertions, warnings| {
                 self.emit_from_callback(Event::RunCounted(seed, assertions, warnings), evidence);
             });
             search_time += began.elapsed();
-            // A test that cannot start, or a subject for another workload: more runs will not help.
+            // If every run so far was inconclusive, more runs will not help. For example, the nodes cannot
+            // start, or they implement a different workload.
             if is_futile(&hunt.tally) {
                 break;
             }
@@ -219,7 +228,8 @@ impl Campaign<'_> {
         Ok(HuntSummary { tally, runs, search_time, findings, unreached, ..HuntSummary::default() })
     }
 
-    /// Why the hunt cannot pass. `without_verdict` describes a run or a scenario that had no verdict.
+    /// Returns the reason why the hunt cannot pass, if there is one. `without_verdict` describes a run or a
+    /// scenario that had no verdict.
     fn why_inconclusive(
         &self,
         HuntSummary { tally, runs, .. }: &HuntSummary,
@@ -239,7 +249,8 @@ impl Campaign<'_> {
             .or_else(|| self.plan.preparation.doubt.clone().filter(|_| tally.known.is_empty()))
     }
 
-    /// Shrinks further runs of the findings whose first run stayed large.
+    /// For each finding whose counterexample is still large, shrinks other runs with the same problem to look
+    /// for a smaller counterexample.
     fn shrink_others(
         &self,
         wanted: Vec<Wanted>,
@@ -259,7 +270,8 @@ impl Campaign<'_> {
         Ok(())
     }
 
-    /// Reports and stores a finding, and only then shrinks it. Returns a request for more runs if the result is still large.
+    /// Reports and stores a finding, and then shrinks it. If the shrunk run is still large, returns a request
+    /// to collect more runs with the same problem.
     fn handle_finding(
         &self,
         found: &Found,
@@ -273,7 +285,8 @@ impl Campaign<'_> {
         self.emit(Event::Found(found, &replay.outcome))?;
         let stored = match replay.store(keeping.clone(), unshrunk(candidate.clone()), problem) {
             Ok(stored) => stored,
-            // The seed reproduces the finding, and no later step needs the files.
+            // Continue without the stored files: no later step needs them, and the seed is enough to
+            // reproduce the finding.
             Err(error) if !shrinks && corpus.is_none() => {
                 return self.emit(Event::NotStored(candidate.test.seed, &error)).map(|()| None);
             }
@@ -294,7 +307,8 @@ impl Campaign<'_> {
         Ok((!known.is_small()).then(|| Wanted { problem: problem.clone(), known, others: Vec::new() }))
     }
 
-    /// The causes that an inconclusive run shows, if there is time to repeat it.
+    /// Repeats the run of `seed`, and returns the lines that explain why it was inconclusive. Returns no
+    /// lines if the deadline cuts the run short.
     fn causes(&self, seed: Seed, deadline: &Deadline) -> Vec<String> {
         let trial = &self.plan.trial;
         let test = deadline.bound(Test { max_events: MAX_EVENTS, ..trial.test_of(seed) });
@@ -319,7 +333,7 @@ fn keep(corpus: &mut Option<Corpus>, problem: &Problem, run: &Counterexample) ->
     corpus.as_mut().map_or(Ok(()), |corpus| corpus.keep(problem, &run.schedule()))
 }
 
-/// Whether there were runs, and none of them proves anything.
+/// Whether the hunt has at least one run, and every run was inconclusive.
 fn is_futile(tally: &Tally) -> bool {
     tally.runs > 0 && tally.futile == tally.runs
 }

@@ -1,5 +1,7 @@
-//! The options that a hunt enables unless they are set: strict checks, liveness, swarm testing, search strategies, the usual faults,
-//! and the operator actions, settings, faults and invariants that the nodes declare.
+//! Chooses a hunt's defaults for the options that the user has not set.
+//!
+//! A hunt enables strict checks, the liveness check, swarm testing, search strategies and a standard set of
+//! faults. It also uses the operator actions, settings, faults and invariants that the nodes declare.
 
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
@@ -20,30 +22,34 @@ use crate::trial::spec::{LivenessMode, TestSpec};
 use crate::trial::swarm::{DEFAULT_STRATEGIES, Parts};
 use crate::{Files, Loader};
 
-/// How long nodes are watched to learn whether they use their disk or a service, in virtual time.
+/// The maximum virtual duration of the trial runs that detect whether nodes use their disk or a service.
 const GLANCE: Duration = Duration::from_secs(5);
 
-/// Ends the run that looks for service calls, if nodes send very many messages.
+/// The event limit of the trial run that detects service calls. It keeps that run short if nodes send very
+/// many messages.
 const GLANCE_EVENTS: u64 = 20_000;
 
-/// Faults that every plugin is expected to survive, unless --nemesis says otherwise.
+/// The faults that a hunt injects unless the user passes `--nemesis`.
 const USUAL: [Fault; 6] =
     [Fault::Partition, Fault::OneWay, Fault::Pause, Fault::Loss, Fault::Duplicate, Fault::Slow];
 
-/// What those have to survive besides that write to their disk.
+/// The additional default faults for nodes that write to their disk.
 const USUAL_WITH_DISK: [Fault; 2] = [Fault::Kill, Fault::SlowDisk];
 
-/// What those that use sockets have to survive, without a disk and with one.
+/// The additional default faults for nodes that use sockets. Nodes that also use their disk get
+/// `USUAL_WITH_BOTH` too.
 const USUAL_WITH_SOCKETS: [Fault; 1] = [Fault::Reset];
 const USUAL_WITH_BOTH: [Fault; 1] = [Fault::KillProcess];
 
-/// The longest failover time that is measured.
+/// The maximum time to wait for recovery when measuring the failover time.
 const MAX_FAILOVER: Duration = Duration::from_secs(60);
 
-/// A failover after a partition that takes this many times as long as after a crash stretches only some runs.
+/// If failover after a partition takes at least this many times as long as failover after a crash, most runs
+/// are scaled to the shorter time, and only a few to the longer time.
 const SLOW_FAILOVER_RATIO: u64 = 4;
 
-/// Adds the defaults of a hunt to `spec` and returns its trial, which `build` creates.
+/// Adds a hunt's default options to `spec`, and returns the trial for the hunt. `build` creates a trial from
+/// a spec.
 pub(crate) fn apply(spec: &mut TestSpec, build: impl FnOnce(&TestSpec) -> Result<Trial>) -> Result<Trial> {
     add_flags(spec);
     let trial = build(spec)?;
@@ -58,7 +64,8 @@ pub(crate) fn add_flags(spec: &mut TestSpec) {
         spec.swarm = Some(Parts::ALL);
         spec.strategies.get_or_insert_with(|| DEFAULT_STRATEGIES.parse().expect("the strategies exist"));
     }
-    // A node need not recover on a network that is slower than its timeouts, unless the user chose that.
+    // Make the delays that the hunt chooses end with the faults, because a node cannot be expected to recover
+    // on a network that is slower than its timeouts. Delays that the user set stay in effect.
     let chooses_delays = spec.strategies.is_some() || spec.swarm.is_some_and(|parts| parts.configurations);
     if chooses_delays && spec.transient_delays.is_empty() {
         let is_free =
@@ -67,7 +74,7 @@ pub(crate) fn add_flags(spec: &mut TestSpec) {
     }
 }
 
-/// Adds the defaults that take runs of the subject to choose, and returns the trial with them.
+/// Adds the defaults that can only be chosen by running the subject, and returns the updated trial.
 pub(crate) fn choose(spec: &mut TestSpec, mut trial: Trial, loader: &dyn Loader) -> Result<Trial> {
     if trial.subject.capabilities().node_state {
         (spec.start_timers, trial.test.variation.starts_timers) = (true, true);
@@ -110,7 +117,8 @@ pub(crate) fn choose(spec: &mut TestSpec, mut trial: Trial, loader: &dyn Loader)
     }
     if spec.nemesis.is_none() {
         let (has_disk, has_sockets) = (!is_cancelled(&trial) && remembers(&trial), failover.is_some());
-        // Only plugins run on NATS. A program has Maelstrom's services, which never fail.
+        // Service faults apply only to plugins, because only plugins run on NATS. A program uses Maelstrom's
+        // services, which never fail.
         let is_plugin = trial.subject.capabilities().settings;
         let has_services = is_plugin && !is_cancelled(&trial) && uses_services(&trial);
         let groups: [(bool, &[Fault]); 5] = [
@@ -129,13 +137,15 @@ pub(crate) fn choose(spec: &mut TestSpec, mut trial: Trial, loader: &dyn Loader)
     Ok(trial)
 }
 
-/// Whether the time is over.
+/// Whether the hunt's deadline has cancelled the trial.
 fn is_cancelled(trial: &Trial) -> bool {
     trial.test.given_up.load(Relaxed)
 }
 
-/// How long the cluster needs to get over the loss of a node, to a tenth of a second. `None` if the nodes sent no segment.
-/// The node is cut off, unless `crash` is the fault that ends it.
+/// Measures how long the cluster takes to recover from the loss of a node, rounded up to 100 ms. Returns
+/// `None` if the nodes sent no TCP segments.
+///
+/// If `crash` is given, that fault stops the node. Otherwise the node is partitioned from the others.
 fn measure_failover(trial: &Trial, crash: Option<Fault>) -> Option<Duration> {
     let mut test = Test::plain(trial.test.workload.clone(), trial.test.options.clone());
     test.faults = crash.into_iter().collect();
@@ -146,12 +156,12 @@ fn measure_failover(trial: &Trial, crash: Option<Fault>) -> Option<Duration> {
     journal.has_segments().then(|| Duration::from_millis(journal.failover_ns.div_ceil(100_000_000) * 100))
 }
 
-/// Whether nodes write to their disk, as a short run without faults shows.
+/// Runs a short test to detect whether the nodes write to their disk.
 fn remembers(trial: &Trial) -> bool {
     trial.subject.uses_disk(&short_test(trial))
 }
 
-/// Whether nodes call a service, as a short run without faults shows.
+/// Runs a short test to detect whether the nodes call a service.
 fn uses_services(trial: &Trial) -> bool {
     let test = Test { max_events: GLANCE_EVENTS, inspection: Default::default(), ..short_test(trial) };
     has_service_calls(&trial.subject.run(&test, &mut |_| {}).run)

@@ -1,7 +1,9 @@
 //! Test specifications, the subjects under test, campaigns and the debugger.
 //!
-//! The one way to run tests. [`Plan::new`] validates a [`Request`] and loads its subject. A [`Campaign`] then runs, replays,
-//! sweeps, hunts and shrinks. It decides each verdict, writes the store and the corpus, reports through [`Event`]s, and never prints.
+//! All front ends run their tests through this crate. [`Plan::new`] validates a [`Request`] and loads its
+//! subject. A [`Campaign`] then runs single tests, replays, seed sweeps and hunts, and shrinks failing runs.
+//! The campaign decides each verdict and writes the store and the corpus. It reports progress through
+//! [`Event`]s, and never prints.
 
 mod checks;
 pub mod code_coverage;
@@ -54,10 +56,11 @@ pub use self::sweep::{FailedSeed, SweepOptions, SweepSummary};
 /// The seed with which sweeps and hunts begin by default, so that repeating a command repeats its findings.
 pub const FIRST_SEED: u64 = 1;
 
-/// Receives events, from any thread. An error ends the campaign.
+/// A callback that receives a campaign's events. It may be called from any thread. If it returns an error,
+/// the campaign ends.
 pub type Listener<'a> = &'a (dyn Fn(Event<'_>) -> Result<()> + Sync);
 
-/// Carries out a plan.
+/// Executes a [`Plan`]: runs tests, sweeps and hunts, and shrinks failing runs.
 pub struct Campaign<'a> {
     plan: &'a Plan,
     listener: Listener<'a>,
@@ -65,7 +68,7 @@ pub struct Campaign<'a> {
 }
 
 impl<'a> Campaign<'a> {
-    /// A campaign without a listener, which only its limits end.
+    /// Creates a campaign that has no listener and cannot be interrupted.
     pub fn new(plan: &'a Plan) -> Campaign<'a> {
         Campaign { plan, listener: &|_| Ok(()), interrupt: Arc::default() }
     }
@@ -80,8 +83,8 @@ impl<'a> Campaign<'a> {
         Campaign { interrupt, ..self }
     }
 
-    /// Runs the plan's test, or a variant of it such as another seed, and judges the run. If the plan is a replay, the test follows
-    /// its schedule.
+    /// Runs `test` and decides its verdict. `test` is the plan's test or a variant of it, such as the same
+    /// test with another seed. If the plan is a replay, the test follows the scenario's schedule.
     pub fn run(&self, test: &Test, progress: &mut dyn FnMut(Progress)) -> RunResult {
         let outcome = self.plan.trial.run_as(test, progress);
         RunResult { verdict: self.plan.criteria.judge(test, &outcome), outcome }

@@ -1,16 +1,19 @@
-//! Refuses a load that the simulator cannot finish, before the run starts.
+//! Rejects a load that is too large for the simulator to finish, before the run starts.
 
 use anyhow::{Result, ensure};
 
 use super::{Loader, Request};
 
-/// A run keeps about 100 bytes per operation and simulates about 10^5 per second, so this is 10 GB and a quarter of an hour.
+/// The maximum number of operations in a simulated run. The simulator stores about 100 bytes per operation
+/// and runs about 10^5 operations per second, so this limit means 10 GB and 15 minutes.
 const MAX_OPERATIONS: f64 = 1e8;
 
-/// Above this a run takes minutes and a gigabyte.
+/// The number of operations above which the user gets a warning. Such a run takes minutes and a gigabyte of
+/// memory.
 const MANY_OPERATIONS: f64 = 1e7;
 
-/// Each fault is kept with its effect, which is larger than an operation.
+/// The maximum number of faults in a simulated run. It is lower than the limit on operations, because each
+/// fault is stored with its effects and needs more memory.
 const MAX_FAULTS: f64 = 1e6;
 
 /// Fails if the flags ask for too many operations or faults in virtual time, and warns about a very large load.
@@ -30,7 +33,7 @@ pub(super) fn check(request: &Request, loader: &dyn Loader) -> Result<()> {
         "{load}, and a simulated run is limited to {MAX_OPERATIONS}; lower --rate or --time-limit"
     );
     let length = spec.workload_flags.txn.max_txn_length;
-    // The default length is 4, and the limit on operations allows for it.
+    // `MAX_OPERATIONS` assumes the default transaction length of 4, so scale the count for other lengths.
     let steps = operations * length as f64 / 4.0;
     ensure!(
         glomers_simulator::workload::Descriptor::named(&spec.workload)

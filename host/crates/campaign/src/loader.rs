@@ -1,4 +1,5 @@
-//! Resolves the names in a request. The default methods treat every name as a path.
+//! Resolves the plugin, program and workload names in a request. The default methods treat these names as
+//! paths.
 
 use std::path::{Path, PathBuf};
 
@@ -14,9 +15,10 @@ use crate::targets::Target;
 use crate::trial::load;
 use crate::trial::spec::{TestSpec, stored};
 
-/// Finds and builds what a plan needs. A front end overrides methods to add a search path, a cache or progress output.
+/// Finds and builds the plugins, programs and workloads that a plan needs. A front end overrides methods to
+/// add a search path, a cache or progress output.
 pub trait Loader {
-    /// A built-in workload, or a workload component.
+    /// Loads the built-in workload or the workload component called `name`.
     fn workload(&self, name: &str, limits: Limits) -> Result<Definition> {
         match Definition::named(name) {
             Ok(built_in) => Ok(built_in),
@@ -25,7 +27,7 @@ pub trait Loader {
         }
     }
 
-    /// The file of a plugin.
+    /// Returns the path of the plugin called `name`.
     fn find_plugin(&self, name: &str) -> Result<PathBuf> {
         Ok(name.into())
     }
@@ -35,7 +37,8 @@ pub trait Loader {
         load::tiered_plugin(path, wasm, nodes)
     }
 
-    /// Builds a program. `advice` gives the sentence that follows the cause if it cannot be simulated.
+    /// Builds a program for the simulator. If the program cannot be simulated, the error gives the cause,
+    /// followed by the sentence that `advice` returns.
     fn build_program(
         &self,
         path: &Path,
@@ -45,7 +48,8 @@ pub trait Loader {
         toolchain::build_for(path, model).map_err(|error| program::explain_unsupported(error, path, advice))
     }
 
-    /// The same for the Go package with this import path, as seen from `directory`.
+    /// Like [`Loader::build_program`], for the Go package with the import path `package`. The import path is
+    /// resolved from `directory`.
     fn build_go_package(
         &self,
         directory: &Path,
@@ -62,7 +66,8 @@ pub trait Loader {
         bail!("tests in real time need the command line")
     }
 
-    /// The components of a real-time test that swaps its plugin for `successor`, compiled so that nodes load them quickly.
+    /// Prepares the plugin files for a real-time test that swaps its plugin for `successor`. The files are
+    /// precompiled, so that nodes load them quickly.
     fn swap_files(&self, _successor: &str) -> Result<glomers_processes::SwapFiles> {
         bail!("tests in real time need the command line")
     }
@@ -72,10 +77,11 @@ pub trait Loader {
         Ok(stored::spec_of(flags)?)
     }
 
-    /// Receives a remark that is not an error.
+    /// Receives a note or a warning for the user.
     fn note(&self, _text: &str) {}
 
-    /// Calls `work` once. It may take long, so a front end can show `activity` meanwhile.
+    /// Calls `work` exactly once. The work may take a long time, so a front end can display `activity` as a
+    /// progress message.
     fn show_activity(&self, _activity: &str, work: &mut dyn FnMut()) {
         work();
     }
@@ -90,7 +96,7 @@ impl dyn Loader + '_ {
     }
 }
 
-/// The loader for which every name is a path.
+/// The default loader, which treats plugin and program names as file paths.
 pub struct Files;
 
 impl Loader for Files {}

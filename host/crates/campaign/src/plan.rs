@@ -21,21 +21,21 @@ use crate::trial::spec::TestSpec;
 use crate::trial::{Keeping, Trial};
 use crate::verdict::Criteria;
 
-/// What a front end asks for. Nothing in it has been checked.
+/// A front end's description of the test to run. [`Plan::new`] validates it.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Request {
-    /// What nodes run.
+    /// The code that the nodes run.
     pub source: Arc<dyn Source>,
     /// The arguments of a program or an executable.
     pub arguments: Vec<OsString>,
     /// The options of the test.
     pub spec: TestSpec,
-    /// The limits on the metrics of each run.
+    /// The performance targets that each run must meet.
     pub targets: Vec<Target>,
-    /// The seed of the first run. A single test has a random one by default.
+    /// The seed of the first run. If `None`, a single test uses a random seed.
     pub seed: Option<Seed>,
-    /// The lowest level of a plugin's log lines to keep.
+    /// The minimum level of the plugin's log lines to keep.
     pub log_level: Level,
     /// Whether node state is recorded in valid runs too.
     pub inspect: bool,
@@ -43,7 +43,8 @@ pub struct Request {
     pub store: PathBuf,
     /// Whether stored runs get a `report.html`.
     pub has_report: bool,
-    /// The time limit of a hunt, which begins with the runs that its plan needs. `None` stands for the subject's default.
+    /// The time limit of a hunt, including the preparatory runs in [`Plan::new`]. `None` selects the
+    /// subject's default limit.
     pub hunt_budget: Option<Duration>,
 }
 
@@ -65,13 +66,13 @@ impl Request {
     }
 }
 
-/// What a plan is for.
+/// The purpose for which a plan is made.
 #[derive(Clone, Copy)]
 #[non_exhaustive]
 pub enum Goal<'a> {
-    /// Runs with one or more seeds.
+    /// An ordinary test, with one or more seeds.
     Test,
-    /// A hunt, which adds its defaults to the options.
+    /// A hunt. The plan adds the hunt's defaults to the options.
     Hunt,
     /// A replay. The request must already hold the scenario's options; see [`Plan::of_scenario`].
     Replay(&'a Scenario),
@@ -80,13 +81,13 @@ pub enum Goal<'a> {
 /// A validated test with its subject loaded.
 #[non_exhaustive]
 pub struct Plan {
-    /// The options, including those that the goal has added.
+    /// The test options, including the defaults that were added for a hunt or a replay.
     pub spec: TestSpec,
-    /// The test and its subject.
+    /// The test configuration and the loaded code under test.
     pub trial: Trial,
-    /// What each run must do to pass.
+    /// The conditions that each run must meet to pass.
     pub criteria: Criteria,
-    /// How its runs are stored.
+    /// The settings for storing the plan's runs.
     pub keeping: Keeping,
     pub(super) request: Request,
     pub(super) preparation: Preparation,
@@ -101,8 +102,8 @@ impl Plan {
         checks::check(&request, goal, loader)?;
         let mut spec = request.spec.clone();
         request.source.complete(&mut spec, matches!(goal, Goal::Replay(_)));
-        // A recorded schedule has the hash of its plugin. If it names no version of a model, it has the
-        // first.
+        // A schedule with a plugin hash was recorded, not written by hand. If it lacks the version of a
+        // model, it was recorded under version 1 of that model.
         if let Goal::Replay(scenario) = goal
             && scenario.header.plugin.as_ref().is_some_and(|plugin| plugin.hash.is_some())
         {
@@ -130,7 +131,8 @@ impl Plan {
                 (trial, Preparation::default())
             }
             Goal::Hunt => preparation::prepare(&request, &mut spec, (test, subject), loader)?,
-            // A scenario also replays on code that declares no invariants.
+            // Do not check for declared invariants here, because a scenario must also replay on code that
+            // declares none.
             Goal::Replay(scenario) => {
                 let trial = spec.trial_on(test, subject)?.replaying(scenario)?;
                 note_other_version(scenario, &*trial.subject, loader);
@@ -148,7 +150,8 @@ impl Plan {
         Ok(Plan { criteria, keeping, spec, trial, request, preparation })
     }
 
-    /// Plans a replay on the subject of `request`, whose options override those of the scenario.
+    /// Plans a replay of `scenario` on the subject of `request`. The request's options override the
+    /// scenario's options.
     pub fn of_scenario(scenario: &Scenario, request: Request, loader: &dyn Loader) -> Result<Plan> {
         let stored = loader.scenario_spec(&scenario.header.test);
         let (stored, targets) =
@@ -165,7 +168,7 @@ impl Request {
         let workload = loader.workload(&spec.workload, spec.setup().limits)?;
         let seed = match self.seed {
             Some(seed) => seed,
-            // Short enough to type.
+            // Keep only 32 bits, so that the seed is short enough to type.
             None => Seed(getrandom::u64()? >> 32),
         };
         let mut test = spec.test(workload, seed)?;
@@ -181,7 +184,8 @@ impl Request {
     }
 }
 
-/// On other code a schedule is no longer an exact replay. A scenario that expects `valid` is meant for later versions.
+/// Tells the user if the scenario was recorded with different code, because the replay may then differ.
+/// Scenarios that expect `valid` get no note, because they are meant to test later versions.
 fn note_other_version(scenario: &Scenario, subject: &dyn Subject, loader: &dyn Loader) {
     let (Some(recorded), Some(current)) = (&scenario.header.plugin, subject.name()) else { return };
     if recorded.hash.is_some()
@@ -200,7 +204,8 @@ fn note_other_version(scenario: &Scenario, subject: &dyn Subject, loader: &dyn L
     }
 }
 
-/// The schedule of a run on NATS has the faults of its servers, but not the failures that they caused.
+/// Tells the user if a simulated replay has faults of NATS servers, which have no effect in the simulator. A
+/// schedule recorded on NATS lists those faults, but not the failed calls that they caused.
 fn note_server_faults(scenario: &Scenario, trial: &Trial, loader: &dyn Loader) {
     let entries = trial.test.script.iter().flat_map(|script| &script.schedule.entries);
     let faults = schedule::faults(entries).only(|fault| describe(fault).requires == Requirement::Servers);

@@ -1,16 +1,18 @@
-//! Explains a simulation that is slow because the nodes keep waking without a message.
+//! Detects nodes that slow the simulation down by polling, that is, by waking often without receiving a
+//! message.
 
 use glomers_simulator::{Run, Test};
 
-/// From this many such events per node and second on, they cost more than a usual workload.
+/// The number of idle wake-ups per node and second at which polling costs more than a typical workload.
 const MIN_RATE: f64 = 400.0;
 
-/// A shorter run is quick anyway.
+/// The minimum number of idle wake-ups for a note. A run with fewer is fast enough anyway.
 const MIN_EVENTS: u64 = 10_000;
 
-/// The note for a run that consists mostly of such events.
+/// Returns advice for the user if most of the run's events were idle wake-ups.
 pub fn note(test: &Test, run: &Run) -> Option<String> {
-    // A message takes an event to arrive, and may have one for its timeout.
+    // Estimate the idle wake-ups by subtracting two events per message: one for its delivery, and one for a
+    // possible timeout.
     let idle = run.events.saturating_sub(2 * run.journal.messages().len() as u64);
     let rate = idle as f64 / test.options.nodes.len() as f64 / (run.ended_ns as f64 / 1e9);
     (idle >= MIN_EVENTS.max(run.events / 4 * 3) && rate >= MIN_RATE && run.aborted.is_none()).then(|| {

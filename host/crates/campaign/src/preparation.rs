@@ -1,6 +1,9 @@
-//! The runs before a hunt: a server's [`start_check`](crate::start_check), and those that choose the hunt's defaults. They count
-//! towards its time limit. If the limit cuts one short, the hunt does not search, so that the speed of the machine never decides
-//! which runs it tries.
+//! Performs the runs that precede a hunt's search: the [`start_check`](crate::start_check) of a server, and
+//! the runs that choose the hunt's defaults.
+//!
+//! These runs count towards the hunt's time limit. If the limit cuts one of them short, the hunt does not
+//! search at all. Otherwise the chosen defaults, and so the runs of the search, would depend on the speed of
+//! the machine.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -15,26 +18,27 @@ use crate::trial::Trial;
 use crate::trial::spec::TestSpec;
 use crate::{Inconclusive, Loader, Request, hunt_defaults};
 
-/// The default time limit of a hunt, before the subject's factor.
+/// The default time limit of a hunt, before it is multiplied by the subject's time factor.
 const DEFAULT_BUDGET: Duration = Duration::from_secs(60);
 
-/// What a hunt has done before its search.
+/// The result of the runs that precede a hunt's search.
 #[derive(Default)]
 pub(crate) struct Preparation {
-    /// The time that it took.
+    /// The real time that the preparation took.
     pub elapsed: Duration,
-    /// Why there can be no search.
+    /// If the hunt cannot search at all, the reason.
     pub obstacle: Option<Inconclusive>,
-    /// Why the hunt cannot pass, even if the search finds nothing.
+    /// If the hunt can search but must not pass, even without a finding, the reason.
     pub doubt: Option<Inconclusive>,
 }
 
-/// The time limit of a hunt or a shrink for which none is given.
+/// The default time limit for a hunt or for shrinking on this subject.
 pub fn default_budget(subject: &dyn Subject) -> Duration {
     DEFAULT_BUDGET * subject.time_factor()
 }
 
-/// Adds the defaults of a hunt to `spec`, and returns the trial of the search.
+/// Performs the preparatory runs and adds a hunt's defaults to `spec`. Returns the trial for the search, and
+/// the result of the preparation.
 pub(crate) fn prepare(
     request: &Request,
     spec: &mut TestSpec,
@@ -61,7 +65,8 @@ pub(crate) fn prepare(
         let trial = hunt_defaults::choose(spec, trial, loader)?;
         trial.check_declared_invariants(&request.spec).map(|()| trial)
     });
-    // After a run was cut short, an error means as little as a result.
+    // Check the deadline before looking at `trial`. If a run was cut short, neither its result nor its error
+    // is reliable.
     if deadline.has_cancelled() {
         let reason =
             "the hunt ended before its first run, during the runs that choose its faults; raise --for";

@@ -1,4 +1,5 @@
-//! `host.toml`: the tests of `host dev`, the solutions that `host challenges` grades, and a server to test.
+//! Reads `host.toml`, which lists the tests for `host dev`, the solutions for `host challenges` to grade, and
+//! a server to test.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -12,31 +13,32 @@ use serde::{Deserialize, Deserializer};
 use crate::subject::server::{ServerSource, ServerTable};
 use crate::trial::spec::toml_file;
 
-/// The name of the file.
+/// The name of the project file.
 pub const NAME: &str = "host.toml";
 
-/// The contents of the file.
+/// The contents of `host.toml`.
 #[derive(Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ProjectFile {
-    /// Flags of `host test`, without the plugin.
+    /// The tests to run. Each is a string of `host test` flags, without the flag that selects the plugin.
     pub tests: Option<Vec<String>>,
-    /// Solutions, by the name of a challenge.
+    /// The solutions to grade, keyed by challenge name.
     #[serde(default)]
     pub challenges: BTreeMap<String, Pins>,
     server: Option<ServerTable>,
 }
 
-/// The server that the file in the working directory describes, if any.
+/// Returns the server that `host.toml` in the working directory describes, if any.
 pub fn server_here() -> Result<Option<ServerSource>> {
     let file = Path::new(NAME);
     if ProjectFile::read(file)?.server.is_some() { ServerSource::read(file) } else { Ok(None) }
 }
 
-/// The solutions of one challenge: a path, a table, or a list of those.
+/// The solutions of one challenge. In the file, they are written as a path, a table, or a list of paths and
+/// tables.
 pub struct Pins(pub Vec<Pin>);
 
-/// One solution. Paths are relative to the file.
+/// One solution of a challenge. Its paths are relative to `host.toml`.
 #[derive(Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Pin {
@@ -46,7 +48,7 @@ pub struct Pin {
     pub plugin: Option<String>,
     /// The shell command that starts a native node.
     pub command: Option<String>,
-    /// The shell command that builds what `command` starts.
+    /// The shell command that builds the executable for `command`.
     pub build: Option<String>,
     /// The arguments of `program`.
     #[serde(default)]
@@ -60,13 +62,13 @@ pub struct Pin {
 }
 
 impl ProjectFile {
-    /// Reads a file. One that does not exist is empty.
+    /// Reads a project file. A missing file is treated as empty.
     pub fn read(file: &Path) -> Result<ProjectFile> {
         if file.is_file() { toml_file::read(file) } else { Ok(ProjectFile::default()) }
     }
 }
 
-// An untagged enum would hide which key is wrong.
+// Implemented by hand, because the error of a serde untagged enum would not name the invalid key.
 impl<'de> Deserialize<'de> for Pins {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Pins, D::Error> {
         deserializer.deserialize_any(PinsVisitor)

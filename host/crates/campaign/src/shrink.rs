@@ -14,13 +14,15 @@ use crate::counterexample::{Counterexample, Replay, why_large};
 pub const SHRINK_TIME: Duration = Duration::from_secs(60);
 
 impl Campaign<'_> {
-    /// Shrinks a run that shows `problem`, and stores the best result. A run that must not be shrunk is stored as it is.
+    /// Shrinks a run that shows `problem`, and stores the smallest version found. If [`why_large`] rules out
+    /// shrinking for the problem, stores the run unchanged.
     pub fn shrink(&self, run: Candidate, problem: &Problem, budget: Duration) -> Result<Counterexample> {
         let best = self.shrink_best(vec![run], problem, budget, usize::MAX)?;
         Ok(best.expect("every run is below this size"))
     }
 
-    /// Divides the budget among several runs. Stores the smallest result, if it has fewer than `least` entries.
+    /// Shrinks several runs, each with an equal share of `budget`. Stores the smallest result if its schedule
+    /// has fewer than `least` entries.
     pub(super) fn shrink_best(
         &self,
         runs: Vec<Candidate>,
@@ -53,11 +55,13 @@ impl Campaign<'_> {
         }
         let (trial, deadline) = (&self.plan.trial, Deadline::new(budget, &self.interrupt));
         let run = Candidate { test: deadline.bound(run.test), ..run };
-        // Shrinking continues even if its progress cannot be shown.
+        // Ignore errors from the listener, so that shrinking continues even if its progress cannot be
+        // displayed.
         let progress = |size| drop(self.emit(Event::Shrinking(size)));
         let mut shrunk =
             Shrinker::new(trial, run, problem.clone(), &|| deadline.is_over(), &progress).shrink();
-        // The result is stored after the deadline too.
+        // Detach the test from the deadline, because storing the result runs it again, possibly after the
+        // deadline.
         shrunk.candidate.test.given_up = trial.test.given_up.clone();
         shrunk
     }

@@ -1,4 +1,5 @@
-//! The short run without faults with which the hunt of a server begins. It shows whether the cluster starts and serves at all.
+//! Checks that a server's cluster starts and serves requests at all, with a short fault-free run before the
+//! hunt searches.
 
 use anyhow::Result;
 use glomers_checker::checker::Valid;
@@ -14,24 +15,29 @@ use crate::trial::spec::{TestOptions, TestSpec};
 use crate::trial::{Outcome, Trial};
 use crate::{FIRST_SEED, Inconclusive, Request};
 
-/// The seconds of load and the operations per second of each attempt. A failure gets a second attempt with another seed,
-/// because a start may fail by chance, and a client program may report its server ready too early.
+/// The load of each attempt, as its duration in seconds and its operations per second.
+///
+/// If the first attempt fails, a second attempt uses another seed, because a start may fail by chance, and a
+/// client program may report too early that its server is ready.
 const ATTEMPTS: [(f64, f64); 2] = [(1.0, 10.0), (60.0, 1.0)];
 
-/// A start that has failed after this many events takes too long to be tried again.
+/// If the cluster has failed to start after this many events, a second attempt would take too long and is
+/// skipped.
 const COSTLY_START_EVENTS: u64 = 100_000;
 
-/// The result of the check.
+/// The result of the start check.
 pub(crate) enum StartCheck {
-    /// The cluster started, an operation succeeded, and the server lacks none that the workload needs.
+    /// The cluster started, an operation succeeded, and the server supports every operation that the workload
+    /// needs.
     Passed,
-    /// The run shows an anomaly. The search may find it again and shrink it, and must not pass otherwise.
+    /// The run shows an anomaly. The hunt still searches, so that it can find the anomaly again and shrink
+    /// it. If the search finds nothing, the hunt is inconclusive.
     Doubtful(Inconclusive),
-    /// A search would prove nothing.
+    /// The cluster does not start or does not serve the workload, so a search would be pointless.
     Failed(Inconclusive),
 }
 
-/// One run of the check.
+/// One run of the start check.
 struct Attempt {
     spec: TestSpec,
     test: Test,
@@ -39,7 +45,7 @@ struct Attempt {
     is_cancelled: bool,
 }
 
-/// Runs the check, and stores its run unless it passes.
+/// Runs the start check. If the check does not pass, stores the run for the user to examine.
 pub(crate) fn run(
     request: &Request,
     spec: &TestSpec,
@@ -55,13 +61,15 @@ pub(crate) fn run(
         if !is_cut_short && results.valid == Valid::False && is_anomaly {
             return Ok(StartCheck::Doubtful(attempt.report(request, trial)));
         }
-        // With a workload that generates no operation, the search reports that nothing was checked.
+        // Also accept a workload that generates no operations. The search will then report that nothing was
+        // checked.
         let has_served = results.stats.total.ok_count > 0 || !attempt.has_load();
         if !is_cut_short && run.aborted.is_none() && has_served && attempt.missing_operation().is_none() {
             return Ok(StartCheck::Passed);
         }
         let is_last = is_cut_short || !attempt.has_load() && run.events >= COSTLY_START_EVENTS;
-        // A failed start says more than a second attempt that was cut short, but a short load says less than a long one.
+        // Choose the attempt to report. If the first attempt failed to start, keep it, because the second may
+        // have been cut short. Otherwise prefer the second, whose longer load gives more evidence.
         failed = failed.filter(|earlier| !earlier.has_load()).or(Some(attempt));
         if is_last {
             break;
@@ -70,7 +78,8 @@ pub(crate) fn run(
     Ok(failed.map_or(StartCheck::Passed, |attempt| StartCheck::Failed(attempt.report(request, trial))))
 }
 
-/// The cluster and the workload of `spec` on a reliable network, under a light load.
+/// Returns `spec` with the same cluster and workload, but with no faults, a reliable network and the given
+/// light load.
 fn without_faults(spec: &TestSpec, (time_limit, rate): (f64, f64)) -> TestSpec {
     let (mut spec, default) = (spec.clone(), TestOptions::default());
     (spec.time_limit, spec.rate) = (time_limit, rate);
@@ -85,7 +94,8 @@ fn without_faults(spec: &TestSpec, (time_limit, rate): (f64, f64)) -> TestSpec {
 impl Attempt {
     fn new(spec: TestSpec, hunted: &Trial, seed: Seed, deadline: &Deadline) -> Result<Attempt> {
         let test = spec.test(hunted.test.workload.clone(), seed)?;
-        // The hunt's own trial checks later whether the nodes expose the state that the workload reads.
+        // Assume that the nodes expose their state. The hunt's own trial checks that later, if the workload
+        // needs the state.
         let mut declaration = Declaration::default();
         declaration.has_state = true;
         let trial = spec.trial_with_declaration(test, hunted.subject.clone(), Some(declaration))?;
@@ -98,7 +108,8 @@ impl Attempt {
         self.outcome.run.history.requests().next().is_some()
     }
 
-    /// The finding that the server lacks an operation that the workload needs.
+    /// Returns the finding that reports an operation which the workload needs and the server does not
+    /// support, if there is one.
     fn missing_operation(&self) -> Option<&Finding> {
         let mut unjudged = self.outcome.results.unjudged.iter();
         unjudged.find(|finding| finding.says_that_nothing_was_judged() && finding.which.is_some())
@@ -108,7 +119,7 @@ impl Attempt {
         self.outcome.run.events >= self.test.max_events
     }
 
-    /// Stores the run, and says what is wrong with it.
+    /// Stores the run, and returns the reason why it failed the check.
     fn report(self, request: &Request, trial: &Trial) -> Inconclusive {
         let results = &self.outcome.results;
         let explanation = results.explanation().into_iter().map(str::to_owned).collect();
@@ -121,7 +132,7 @@ impl Attempt {
             Some(aborted) => {
                 (aborted.sentence(), [aborted.failure.advice(), aborted.details.clone()].concat())
             }
-            // The results of a run that was cut short mean nothing, so it is not stored.
+            // Do not store a run that was cut short, because its results are meaningless.
             None if self.is_cancelled || self.is_endless() => {
                 let reason = match self.is_cancelled {
                     true => "the hunt ended before its first run, during the run without faults; raise --for"

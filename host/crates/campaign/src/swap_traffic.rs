@@ -8,24 +8,26 @@ use glomers_protocol::is_client;
 use glomers_simulator::journal::Happening;
 use glomers_simulator::{Run, Test};
 
-/// Fewer operations say little about a version.
+/// The minimum number of operations that each plugin version must serve for the comparison to be meaningful.
 const MIN_OPERATIONS: usize = 10;
 
-/// Messages between nodes and services, per operation.
+/// The number of messages per operation before and after the swaps. Messages to and from clients are not
+/// counted.
 #[derive(Clone, Copy, Debug)]
 pub struct SwapTraffic {
-    /// While all nodes ran the first plugin.
+    /// Messages per operation while all nodes ran the original plugin.
     pub before: f64,
-    /// While all nodes ran the successor.
+    /// Messages per operation while all nodes ran the swapped-in plugin.
     pub after: f64,
 }
 
 impl SwapTraffic {
-    /// Returns `None` unless each version had the whole cluster for enough of the load. After a crash, the
-    /// versions of the nodes are unknown.
+    /// Measures the traffic of a run. Returns `None` unless each version served enough operations while it
+    /// ran on all nodes. Also returns `None` if a node crashed, because the nodes' versions are then unknown.
     pub fn of(test: &Test, run: &Run) -> Option<SwapTraffic> {
         let (mut swapped, mut from_ns) = (BTreeSet::new(), 0);
-        // The periods of the load, by the number of nodes that ran the successor.
+        // `periods[n]` holds the time ranges of the load during which exactly `n` nodes ran the swapped-in
+        // plugin.
         let mut periods = vec![Vec::new(); test.options.nodes.len() + 1];
         for swap in run.swaps.iter().filter(|swap| swap.outcome.is_ok()) {
             let time_ns = swap.time_ns.saturating_sub(run.load_began_ns).min(run.load_ended_ns);
@@ -42,7 +44,7 @@ impl SwapTraffic {
     }
 }
 
-/// Whether the latest swap that was requested of a node leads back to the first plugin.
+/// Whether the latest swap requested for `node` up to `time_ns` was a swap back to the original plugin.
 fn is_return(run: &Run, node: &String, time_ns: u64) -> bool {
     let requests = run.faults.iter().filter(|fault| fault.from_ns <= time_ns && fault.nodes.contains(node));
     requests.map(|fault| &*fault.family).rfind(|family| ["swap", "swap-back"].contains(family))
@@ -55,7 +57,8 @@ impl fmt::Display for SwapTraffic {
     }
 }
 
-/// `periods` count from the start of the load.
+/// Returns the number of non-client messages per operation during `periods`, which are relative to the start
+/// of the load. Returns `None` if there are too few operations.
 fn per_operation(run: &Run, periods: &[Range<u64>]) -> Option<f64> {
     let is_included = |time_ns: u64| periods.iter().any(|period| period.contains(&time_ns));
     let operations = run.history.outlines().filter(|op| op.is_request() && is_included(op.time_ns)).count();

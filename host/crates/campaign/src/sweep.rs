@@ -16,14 +16,16 @@ use crate::counterexample::why_large;
 use crate::targets::{self, Target};
 use crate::verdict::{Criteria, RunResult, Verdict};
 
-/// The number of stored runs per kind of failure. Their seeds reproduce the others.
+/// The maximum number of runs to store for each kind of failure. The user can reproduce the other failures
+/// from their seeds.
 const STORED_PER_KIND: usize = 3;
 
-/// The number of seeds between two checks for the end of the sweep, with and without `stops_at_first`.
+/// The number of seeds per batch, after which the sweep checks whether to stop. `SHORT_BATCH` applies with
+/// `stops_at_first`, and `LONG_BATCH` otherwise.
 const SHORT_BATCH: u64 = 32;
 const LONG_BATCH: u64 = 1 << 16;
 
-/// The seeds of a sweep, and what the front end adds to each run.
+/// The options of a sweep, which runs one test with a range of seeds.
 pub struct SweepOptions<'a> {
     /// The first seed.
     pub first: u64,
@@ -31,7 +33,7 @@ pub struct SweepOptions<'a> {
     pub count: u64,
     /// Whether to stop soon after a run that is invalid or cannot start.
     pub stops_at_first: bool,
-    /// The command that repeats a seed.
+    /// Returns the command line that reproduces the run of a seed.
     pub replay: &'a (dyn Fn(Seed) -> String + Sync),
 }
 
@@ -46,13 +48,13 @@ pub struct FailedSeed {
     pub kind: String,
     /// The anomaly, if there is one.
     pub problem: Option<Problem>,
-    /// The targets that fail the run.
+    /// The performance targets that the run missed, if they are the reason for its failure.
     pub missed: Vec<Target>,
     /// Why the run is not valid, in one line.
     pub reason: String,
     /// The number of operations.
     pub operations: usize,
-    /// The stored run, if it is one of the first of its kind.
+    /// The directory of the stored run. Only the first few failures of each kind are stored.
     pub folder: Option<PathBuf>,
 }
 
@@ -62,16 +64,16 @@ pub struct FailedSeed {
 pub struct SweepSummary {
     /// The failures, in the order of their seeds.
     pub failures: Vec<FailedSeed>,
-    /// Whether enough succeeded in some run for its verdict to mean something.
+    /// Whether at least one run had enough successful operations for its verdict to be meaningful.
     pub is_conclusive: bool,
-    /// Whether a run passed, but proves little.
+    /// Whether any run passed with the verdict `Unproven`, which is only weak evidence of correctness.
     has_unproven: bool,
     /// The number of failures of each kind.
     kinds: BTreeMap<String, usize>,
 }
 
 impl SweepSummary {
-    /// The verdict on all seeds.
+    /// The overall verdict of the sweep.
     pub fn verdict(&self) -> Verdict {
         let without_failures = Verdict::of_check(
             if self.is_conclusive { Valid::True } else { Valid::Unknown },
@@ -80,7 +82,8 @@ impl SweepSummary {
         self.failures.iter().map(|failure| failure.verdict).max().unwrap_or(without_failures)
     }
 
-    /// The invalid run that is best to shrink: wrong data before missing replies, then the shortest.
+    /// Returns the invalid run that is the best candidate for shrinking. Runs with wrong data are preferred
+    /// to runs with missing replies, and then shorter runs to longer ones.
     pub fn clearest(&self) -> Option<&FailedSeed> {
         let invalid = self.failures.iter().filter(|failure| failure.verdict == Verdict::Invalid);
         invalid.min_by_key(|failure| {
@@ -126,7 +129,8 @@ impl Campaign<'_> {
             return Ok(());
         }
         self.emit(Event::RunFinished(test, &outcome))?;
-        // Some swarm configurations leave an operation no chance to succeed.
+        // With swarm testing, allow runs in which operations do not succeed, because some random
+        // configurations make success impossible.
         let criteria = Criteria { allows_unavailability: trial.swarm.is_some(), ..criteria.clone() };
         let run = RunResult { verdict: criteria.judge(test, &outcome), outcome };
         let (verdict, results) = (run.verdict, &run.outcome.results);

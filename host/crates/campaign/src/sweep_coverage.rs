@@ -1,5 +1,5 @@
-//! What a sweep has covered, in words: how often that happened which a plugin says must happen now and then, and what was suspicious
-//! in runs that are valid.
+//! Summarizes the runs of a sweep: how often each `sometimes` or `reachable` assertion was satisfied, and
+//! which warnings the valid runs had.
 
 use std::collections::BTreeMap;
 
@@ -11,25 +11,25 @@ use glomers_simulator::inspection::assertions::{Assertions, Name};
 use glomers_simulator::random::Seed;
 use glomers_simulator::results::Results;
 
-/// How many sorts of warnings are told.
+/// The maximum number of kinds of warnings to list.
 const MAX_WARNINGS: usize = 5;
 
-/// What was seen in how many runs.
+/// Counts the runs in which each assertion was satisfied and each warning occurred.
 #[derive(Default)]
 pub struct Coverage {
     /// How many runs were added.
     pub runs: usize,
-    /// In how many runs each assertion was seen to be so.
+    /// The number of runs in which each assertion was satisfied.
     seen: BTreeMap<Name, usize>,
-    /// In how many runs there was each warning, and that of the lowest seed. That nothing was judged has many reasons, which are
-    /// told apart.
+    /// For each kind of warning: the number of runs that had it, the lowest of their seeds, and that seed's
+    /// warning text. "Nothing was checked" warnings have many causes, so their key also includes the text.
     warnings: BTreeMap<(Problem, Option<String>), (usize, u64, String)>,
-    /// Why a valid run proves little, if one does: that with the lowest seed.
+    /// The lowest seed whose run was valid but is weak evidence of correctness, and the reason.
     pub doubt: Option<(u64, String)>,
 }
 
 impl Coverage {
-    /// Adds a run.
+    /// Counts a run and the assertions that it satisfied.
     pub fn add(&mut self, assertions: &Assertions) {
         self.runs += 1;
         for (name, first) in &assertions.known {
@@ -38,7 +38,7 @@ impl Coverage {
         }
     }
 
-    /// Adds a run in which nothing is wrong: what is suspicious in it.
+    /// Records the warnings of a run that has no violation, and any reason to doubt its verdict.
     pub fn add_fine(&mut self, seed: Seed, results: &Results) {
         let refused = results.doubt.iter().flat_map(|_| &results.errors.findings);
         self.warn(seed, refused.chain(results.doubts()));
@@ -46,7 +46,7 @@ impl Coverage {
         self.doubt = self.doubt.take().into_iter().chain(doubt).min();
     }
 
-    /// Adds what is suspicious in a run.
+    /// Records the warnings of one run. Each kind of warning counts once per run.
     pub fn warn<'f>(&mut self, seed: Seed, warnings: impl IntoIterator<Item = &'f Finding>) {
         let sort = |warning: &Finding| {
             let is_vague = warning.kind == Anomaly::NothingJudged;
@@ -63,16 +63,17 @@ impl Coverage {
         }
     }
 
-    /// Of what the plugin asserts, what never happened first, then the rest, the rarest first; and after that the warnings.
+    /// Formats the summary as indented text. The assertions come first, starting with those satisfied in the
+    /// fewest runs, and the warnings follow.
     pub fn told(&self) -> String {
         self.lines().iter().map(|line| findings::line("  ", line)).collect()
     }
 
-    /// The same, one entry for each assertion or warning.
+    /// Returns the contents of [`Coverage::told`] as one unindented line for each assertion or warning.
     pub fn lines(&self) -> Vec<String> {
         let is_wanted = |claim: Claim, count: usize| match claim {
             Claim::Sometimes | Claim::Reachable => true,
-            // That it holds is no news; that nothing has put it to the test is.
+            // An `always` assertion is expected to hold, so list it only if no run evaluated it.
             Claim::Always => count == 0,
             Claim::Unreachable => false,
         };

@@ -1,4 +1,4 @@
-//! What a plan demands of its runs: the expectation of a scenario, and targets.
+//! The criteria that a plan's runs must meet: the scenario's expected result, and the performance targets.
 
 use glomers_simulator::Test;
 use glomers_simulator::results::{Conditions, Results};
@@ -8,14 +8,15 @@ use crate::targets::{self, Target};
 use crate::trial::Outcome;
 use crate::trial::scenario::Header;
 
-/// What a run must do to pass.
+/// The conditions that a run must meet to pass.
 #[derive(Clone, Debug, Default)]
 pub struct Criteria {
-    /// The `expect` field of its scenario: `valid`, or an anomaly.
+    /// The `expect` field of the replayed scenario: `valid`, or the name of an anomaly.
     pub expect: Option<String>,
-    /// The limits on its metrics.
+    /// The performance targets that the run must meet.
     pub targets: Vec<Target>,
-    /// Whether operations may all fail, because the run is one of many with random configurations.
+    /// Whether the run may pass even if its operations fail. This is set for swarm runs, because some random
+    /// configurations make success impossible.
     pub(crate) allows_unavailability: bool,
 }
 
@@ -25,7 +26,7 @@ impl Criteria {
         self.expect.as_deref().filter(|expected| *expected != "valid")
     }
 
-    /// Judges a run of `test`.
+    /// Decides the verdict for a run of `test`.
     pub fn judge(&self, test: &Test, outcome: &Outcome) -> Verdict {
         let results = &outcome.results;
         let header = || Header { expect: self.expect.clone(), ..Header::default() };
@@ -48,6 +49,6 @@ impl Criteria {
 pub struct RunResult {
     /// The run and its checkers' results.
     pub outcome: Outcome,
-    /// Whether it meets the criteria of its plan.
+    /// The verdict on the run, according to its plan's criteria.
     pub verdict: Verdict,
 }

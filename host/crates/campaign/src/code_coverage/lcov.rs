@@ -2,13 +2,14 @@
 
 use super::FileCoverage;
 
-/// The tracefile of these source files.
+/// Formats the coverage of the given source files as an lcov tracefile.
 pub fn text(files: &[FileCoverage<'_>]) -> String {
     files.iter().flat_map(record).map(|line| line + "\n").collect()
 }
 
 fn record(file: &FileCoverage<'_>) -> Vec<String> {
-    // lcov identifies a function by its name, and a file may have several of one name.
+    // lcov identifies a function by its name, so append the line number if a file has several functions with
+    // the same name.
     let unique = |line: u32, name: &str| match file.functions.iter().filter(|other| other.1 == name).count() {
         1 => name.to_owned(),
         _ => format!("{name}@{line}"),

@@ -1,5 +1,7 @@
-//! Measures which functions and lines of the user's code ran. Each run is repeated on a second build that has probes, so
-//! verdicts, stored runs and replay commands come from the ordinary build alone.
+//! Measures which functions and lines of the user's code ran.
+//!
+//! Each run is repeated on a second build that has coverage probes. That build only measures coverage:
+//! verdicts, stored runs and replay commands come from the ordinary build.
 
 pub mod lcov;
 
@@ -17,10 +19,10 @@ use glomers_toolchains::coverage::{Probes, SourceFile};
 use crate::Loader;
 use crate::trial::{self, Outcome, Trial};
 
-/// What a front end shows while a subject is instrumented.
+/// The progress message that a front end shows while the subject is built with coverage probes.
 pub(crate) const BUILD_ACTIVITY: &str = "building with coverage probes";
 
-/// Measures the code coverage of runs, from any thread.
+/// Measures the code coverage of runs. Several threads can use one meter at the same time.
 pub struct CoverageMeter {
     instrumented: Trial,
     probes: Probes,
@@ -31,21 +33,21 @@ pub struct CoverageMeter {
 
 /// The code coverage of the runs so far.
 pub struct Measurement<'a> {
-    /// What ran in each source file.
+    /// The coverage of each source file.
     pub files: Vec<FileCoverage<'a>>,
     /// The number of runs that were measured.
     pub runs: u64,
-    /// Runs that went differently on the build with probes.
+    /// The number of runs whose events differed between the ordinary build and the build with probes.
     pub diverged: u64,
-    /// Runs that were invalid only on that build.
+    /// The number of runs that were invalid on the build with probes, but not on the ordinary build.
     pub failed: u64,
 }
 
-/// What ran in one file.
+/// The function and line coverage of one source file.
 pub struct FileCoverage<'a> {
     /// The source file.
     pub path: &'a Path,
-    /// The line and name of each function, and whether it ran, in the order of the file.
+    /// The line number and name of each function, and whether the function ran. Sorted by line number.
     pub functions: Vec<(u32, &'a str, bool)>,
     /// Whether each line of code ran.
     pub lines: BTreeMap<u32, bool>,
@@ -71,7 +73,8 @@ impl CoverageMeter {
         })
     }
 
-    /// Repeats `test`, whose outcome on the ordinary build is `ordinary`.
+    /// Runs `test` again on the build with probes to record its coverage. `ordinary` is the outcome of the
+    /// same test on the ordinary build.
     pub fn measure(&self, test: &Test, ordinary: &Outcome) {
         let repeated = self.instrumented.run_as(test, &mut |_| {});
         if test.given_up.load(Relaxed) {
@@ -83,7 +86,7 @@ impl CoverageMeter {
         self.failed.fetch_add((is_invalid(&repeated) && !is_invalid(ordinary)).into(), Relaxed);
     }
 
-    /// The result so far.
+    /// Returns the coverage of all runs measured so far.
     pub fn measurement(&self) -> Measurement<'_> {
         Measurement {
             files: self.probes.files.iter().map(FileCoverage::of).collect(),

@@ -1,4 +1,5 @@
-//! What can be said in a debugging session, word by word: [`HELP`] lists it. Terminal and page say the same.
+//! Parses and executes the debugger's commands, which [`HELP`] lists. The terminal and the browser page use
+//! the same commands.
 
 use std::path::Path;
 
@@ -15,12 +16,12 @@ use super::what_if::{WhatIf, fault_to_skip};
 use super::{Session, comparison, telling, why};
 use crate::trial::spec::shell::quoted_path;
 
-/// What comes back.
+/// The result of a debugger command.
 #[derive(Debug, Default)]
 pub struct Reply {
-    /// Lines for people.
+    /// The lines of output to show to the user.
     pub lines: Vec<String>,
-    /// Whether the session is over.
+    /// Whether the command has ended the session.
     pub is_over: bool,
 }
 
@@ -33,7 +34,7 @@ impl From<Vec<String>> for Reply {
 const NO_STATES: &str = "this run has no node states, because inspecting them changes it";
 
 impl Session {
-    /// What there is to be said at the beginning.
+    /// Returns the lines to show when the session starts: a summary of the run, its verdict and any warnings.
     pub fn greeting(&self) -> Vec<String> {
         let track = self.track();
         let about = &track.recording.about;
@@ -47,7 +48,7 @@ impl Session {
         lines
     }
 
-    /// Does what a line says. Fails, in a line, if it makes no sense or cannot be done.
+    /// Executes one command. Returns a one-line error if the command is invalid or cannot be carried out.
     pub fn obey(&mut self, line: &str) -> Result<Reply> {
         let reply = self.reply(line);
         self.work.begin();
@@ -131,7 +132,7 @@ impl Session {
         number.ok_or_else(|| anyhow!("there is no branch {text}; `branches` lists them"))
     }
 
-    // Forth and back
+    // Commands that move through the run
 
     fn search(&mut self, text: &str, is_forth: bool) -> Result<Vec<String>> {
         let stop = self.read(text)?;
@@ -173,7 +174,7 @@ impl Session {
             let moments = track.moments();
             let last = moments.iter().rfind(|moment| moment.message == message);
             let last = last.ok_or_else(|| anyhow!("there is no message {to}"))?;
-            // What no node received has its place in time.
+            // If no node received the message, go to the time at which it was last seen.
             let elsewhere = || track.place_at(track.since_load_ns(last.time_ns));
             track.receiver(message).map_or_else(elsewhere, |turn| turn + 1)
         } else if let Some(event) = to.strip_prefix('@') {
@@ -185,7 +186,8 @@ impl Session {
                 .parse()
                 .map_err(|_| anyhow!("expected a time in seconds, @EVENT or #MESSAGE, found `{to}`"))?;
             let time_ns = (seconds * 1e9).round() as i64;
-            // Times are told in whole milliseconds: such a one means all of it.
+            // Times are displayed in whole milliseconds, so a whole millisecond includes every event up to
+            // the end of that millisecond.
             track.place_at(if time_ns % 1_000_000 == 0 { time_ns + 999_999 } else { time_ns })
         };
         Ok(telling::place(self.track(), self.place))
@@ -210,7 +212,7 @@ impl Session {
         Ok(self.breakpoints())
     }
 
-    // What and why
+    // Commands that inspect node state
 
     fn state(&self, node: Option<&str>) -> Result<Vec<String>> {
         let track = self.track();
@@ -247,7 +249,7 @@ impl Session {
         }
     }
 
-    // What if
+    // Commands that replay the run with a change
 
     fn with_message(&mut self, verb: &str, words: &[&str]) -> Result<Vec<String>> {
         let (message, rest) = match words {
@@ -297,7 +299,8 @@ impl Session {
         self.what_if_at(what_if, change, now_ns)
     }
 
-    /// Makes a branch that is named after a change and its time, and compares it with its parent.
+    /// Creates a branch with the given change, labels it with `change` and the time `at_ns`, and compares it
+    /// with its parent.
     fn what_if_at(&mut self, what_if: &WhatIf, change: String, at_ns: i64) -> Result<Vec<String>> {
         let (before, at) = (self.current, telling::moment(at_ns));
         self.try_out(what_if, format!("{change} at {at}"))?;
@@ -307,7 +310,7 @@ impl Session {
         Ok(lines)
     }
 
-    // Branches
+    // Commands that list and compare branches
 
     fn list_branches(&self) -> Vec<String> {
         let told = |(number, branch): (usize, &super::Branch)| {
@@ -321,7 +324,8 @@ impl Session {
         self.branches.iter().enumerate().map(told).collect()
     }
 
-    /// What is different in another branch: that one first, this one second.
+    /// Describes how the current branch differs from branch `other`. In each pair of values, the value from
+    /// `other` comes first.
     fn compare(&self, other: usize) -> Vec<String> {
         let runs = [&self.branches[other].track, self.track()];
         let names = [other, self.current].map(|number| match number {
@@ -343,13 +347,14 @@ impl Session {
     }
 }
 
-/// The first word of a text, and the rest.
+/// Splits `text` into its first word and the rest.
 pub(crate) fn split_word(text: &str) -> (&str, &str) {
     let text = text.trim();
     text.split_once(char::is_whitespace).map_or((text, ""), |(word, rest)| (word, rest.trim()))
 }
 
-/// The error for a command that is not in `help`, or has the wrong arguments.
+/// Returns the error for an invalid command: the command's usage line if `help` lists `verb`, and "unknown
+/// command" otherwise.
 pub(crate) fn misuse(verb: &str, help: &str) -> anyhow::Error {
     match help.lines().find(|known| known.trim_start().split(' ').next() == Some(verb)) {
         Some(known) => anyhow!("usage: {}", known.trim()),

@@ -1,4 +1,5 @@
-//! Two branches beside each other: the first event that differs, operations that came out otherwise, what nodes hold.
+//! Compares two branches of a debugging session: finds the first message event that differs, the operations
+//! with different results, and the differences in node state.
 
 use glomers_checker::history::{Kind, Op, Process};
 use glomers_simulator::journal::{Happening, Moment};
@@ -7,19 +8,21 @@ use serde_json::Value;
 
 use super::track::Track;
 
-/// What is different in two runs.
+/// The differences between two runs.
 pub struct Comparison {
-    /// The first event that differs; none if all are the same.
+    /// The first message event that differs. `None` if all message events are the same.
     pub first: Option<Parting>,
-    /// Operations that both have and that came out otherwise, or that only one has: the invocation's index in each.
+    /// The operations that have different results, or that occur in only one run. Each entry holds the index
+    /// of the invocation in each run's history.
     pub operations: Vec<[Option<usize>; 2]>,
 }
 
-/// Where two runs part.
+/// The point at which two runs diverge.
 pub struct Parting {
-    /// When, in nanoseconds since the load began.
+    /// The time of the first difference, in nanoseconds since the load began.
     pub time_ns: i64,
-    /// What happened in each, by the places of the events of messages; none if a run was over.
+    /// For each run, the index of the differing event in [`Track::moments`]. `None` if that run has no
+    /// further events.
     pub moments: [Option<usize>; 2],
 }
 
@@ -42,7 +45,8 @@ fn parting(runs: [&Track; 2]) -> Option<Parting> {
     Some(Parting { time_ns: runs[0].since_load_ns(time_ns), moments })
 }
 
-/// What happened to a message: its content when it is sent, the reason if it is lost.
+/// Returns a key for comparing message events: the event's type, with the addresses and body of a sent
+/// message, or the reason why a message was lost.
 fn what<'a>(run: &'a Track, moment: &Moment) -> (u8, &'a str, &'a str, String) {
     let messages = &run.recording.messages;
     match moment.happening {
@@ -55,7 +59,8 @@ fn what<'a>(run: &'a Track, moment: &Moment) -> (u8, &'a str, &'a str, String) {
     }
 }
 
-/// An operation is the same in both if the same worker asks the same for the same time.
+/// Finds the operations that differ between two runs. Two operations correspond if each is the nth identical
+/// request of the same worker.
 fn operations(runs: [&Track; 2]) -> Vec<[Option<usize>; 2]> {
     let [ours, theirs] = runs.map(named);
     let outcome = |run: &Track, index: usize| {
@@ -82,7 +87,8 @@ fn operations(runs: [&Track; 2]) -> Vec<[Option<usize>; 2]> {
     pairs
 }
 
-/// Invocations by their worker, what it asked, and how often it had asked the same before.
+/// Maps each invocation's key to its index in the history. The key is the worker, the request, and the number
+/// of times that the worker has sent this request so far.
 fn named(run: &Track) -> FxHashMap<(u64, String, usize), usize> {
     let mut asked: FxHashMap<(u64, String), usize> = FxHashMap::default();
     let name = |op: &Op| {
@@ -95,7 +101,8 @@ fn named(run: &Track) -> FxHashMap<(u64, String, usize), usize> {
     run.recording.history.invocations().filter_map(name).collect()
 }
 
-/// The fields in which two values differ, each with both; what is large only as far as it is not the same.
+/// Returns the path and both values of each field in which two JSON values differ. Objects and arrays are
+/// compared recursively, so their equal parts are left out.
 pub fn fields(one: Option<&Value>, other: Option<&Value>) -> Vec<(String, Option<Value>, Option<Value>)> {
     let mut found = Vec::new();
     collect(String::new(), one, other, &mut found);

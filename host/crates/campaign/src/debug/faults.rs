@@ -8,21 +8,21 @@ use super::what_if::{around, targets};
 use crate::subject::Capabilities;
 use crate::trial::spec::units;
 
-/// How long a fault lasts without `for`.
+/// The duration of a fault whose command has no `for MS` clause.
 pub(crate) const DEFAULT_DURATION_MS: u64 = 1_000;
 
 const MAX_MS: u64 = 1_000_000_000;
 
 /// A command such as `kill n1 for 500`.
 pub(crate) struct FaultCommand {
-    /// The command without its duration.
+    /// The text of the command, without the `for MS` clause.
     pub label: String,
     pub action: FaultAction,
     pub duration_ms: Option<u64>,
 }
 
 impl FaultCommand {
-    /// Parses a command for a cluster with these nodes.
+    /// Parses a fault command. `names` holds the names of the cluster's nodes.
     pub fn parse(
         verb: &str,
         words: &[&str],
@@ -66,13 +66,14 @@ impl FaultCommand {
     }
 }
 
-/// Whether these words are for [`FaultCommand::parse`].
+/// Whether `verb` and `words` form a fault command, which [`FaultCommand::parse`] handles.
 pub(crate) fn is_fault(verb: &str, words: &[&str]) -> bool {
     matches!(verb, "service" | "restore")
         || !words.is_empty() && (verb == "cut" || fault_of_command(verb).is_some())
 }
 
-/// The fault that a command of the same name injects.
+/// Returns the description of the fault that the command `verb` injects. Such a command has the same name as
+/// its fault.
 pub(super) fn fault_of_command(verb: &str) -> Option<&'static Description> {
     describe_named(verb).filter(|row| row.command.is_some())
 }

@@ -1,4 +1,5 @@
-//! The debugger's help. It is joined at compile time, because the released [`HELP`] is a constant.
+//! The debugger's help text. Its parts are concatenated at compile time, because [`HELP`] is a constant in
+//! the public API.
 
 use glomers_simulator::nemesis::TABLE;
 
@@ -55,7 +56,8 @@ const BYTES: [u8; LENGTH] = {
     bytes
 };
 
-/// Writes as much of the help as fits, with the commands from the fault table. Returns its full length.
+/// Writes the help text, including the commands from the fault table, into `out`. Skips any part that does
+/// not fit, and returns the length of the whole text.
 const fn write(out: &mut [u8]) -> usize {
     let mut end = append(out, 0, BEFORE_FAULTS);
     let mut position = 0;
@@ -76,7 +78,7 @@ const fn write(out: &mut [u8]) -> usize {
     append(out, end, AFTER_FAULTS)
 }
 
-/// Copies `text` to `start` if it fits, and returns its end.
+/// Copies `text` into `out` at offset `start` if it fits. Returns the offset after the text in either case.
 const fn append(out: &mut [u8], start: usize, text: &str) -> usize {
     let end = start + text.len();
     if end <= out.len() {

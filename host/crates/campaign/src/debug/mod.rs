@@ -1,8 +1,10 @@
-//! Time travel over a run. A run is data, and a plugin does the same again for the same decisions: so it runs once, with every
-//! event and every state remembered, and forth and back is a walk over that. What would have been is another run, of a schedule
-//! in which one thing is changed: a *branch* beside the original.
+//! A time-travel debugger for simulated runs.
 //!
-//! There is one language for both front ends, the terminal and the page in a browser: see [`commands`].
+//! The debugger runs the test once and records every event and node state. Stepping forwards or backwards
+//! only moves through that recording. To try a change, the debugger edits the schedule and runs the test
+//! again. The new run is called a *branch*.
+//!
+//! The terminal and the browser page accept the same commands; see [`commands`].
 
 pub mod commands;
 mod comparison;
@@ -40,40 +42,42 @@ use crate::trial::rerun::RecordedRun;
 use crate::trial::scenario::{self, Header};
 use crate::trial::{Keeping, Trial};
 
-/// A run, its branches, and where somebody looks.
+/// A debugging session: a recorded run, its branches, and the user's current position.
 pub struct Session {
     trial: Trial,
     keeping: Keeping,
-    /// The command that began it.
+    /// The command line that opened the session.
     command: String,
-    /// The first is the run as it was.
+    /// All branches. The first is the original run.
     branches: Vec<Branch>,
     current: usize,
-    /// How many events of the current branch are done.
+    /// The current position: the number of events of the current branch that have already happened.
     place: usize,
     breakpoints: Vec<(String, Stop)>,
-    /// What takes long, for who wants to stop it.
+    /// Reports the progress of the running command, and lets another thread cancel it.
     pub work: Work,
 }
 
-/// A run, and how it came to be.
+/// A recorded run, and the change that produced it from its parent branch.
 struct Branch {
-    /// What was changed, as it was said; empty for the original.
+    /// A description of the change. Empty for the original run.
     change: String,
-    /// The branch in which it was changed.
+    /// The index of the branch to which the change was applied.
     parent: usize,
     run: Candidate,
     track: Track,
-    /// What is different from the parent, if it has one.
+    /// The differences from the parent branch. `None` for the original run.
     comparison: Option<Comparison>,
     /// Whether node states are left out, because inspecting them changes the run.
     omits_states: bool,
-    /// Why states are left out, and how the run differs from the stored one.
+    /// Warnings that explain why node states are omitted, or how this run differs from the stored run.
     warnings: Vec<String>,
 }
 
-/// Runs a test that has a schedule, and records all of it. `command` is the command line that opens this session again. If
-/// `schedule` is the file of a stored run, the session warns when the replay differs from that run.
+/// Opens a debugging session: replays the trial's schedule and records every event.
+///
+/// `command` is the command line that opens the same session again. If `schedule` is the schedule file of a
+/// stored run, the session warns when the replay differs from the stored run.
 pub fn open(trial: Trial, keeping: Keeping, command: String, schedule: Option<&Path>) -> Result<Session> {
     ensure!(
         trial.subject.is_deterministic(),
@@ -89,12 +93,12 @@ pub fn open(trial: Trial, keeping: Keeping, command: String, schedule: Option<&P
 }
 
 impl Session {
-    /// Whether nodes show what they hold.
+    /// Whether node states are available in the current branch.
     pub fn has_states(&self) -> bool {
         self.trial.subject.can_inspect() && !self.branch().omits_states
     }
 
-    /// What the user must know to trust the current branch, a line each.
+    /// Returns the warnings about the current branch, split into lines.
     pub fn warnings(&self) -> Vec<String> {
         let warnings = self.branch().warnings.iter().map(|warning| format!("warning: {warning}"));
         warnings.flat_map(|warning| warning.lines().map(str::to_owned).collect::<Vec<_>>()).collect()
@@ -124,7 +128,8 @@ impl Session {
         &self.branch().track
     }
 
-    /// Makes a branch in which one thing is otherwise, and goes there: to where both are still the same, or to this moment.
+    /// Creates a branch with one change, and switches to it. If the two runs diverge before the current
+    /// position, the position moves back to the point where they diverge.
     fn try_out(&mut self, what_if: &WhatIf, change: String) -> Result<()> {
         let track = self.track();
         let test = what_if::variant(track, &self.branch().run, track.time_ns(self.place), what_if);
@@ -138,7 +143,7 @@ impl Session {
         Ok(())
     }
 
-    /// Writes a branch as a scenario that `host test --schedule` and `host shrink` take.
+    /// Writes a branch to a scenario file, for use with `host test --schedule` and `host shrink`.
     fn save(&self, branch: usize, file: &Path) -> Result<()> {
         let Branch { run, track, .. } = &self.branches[branch];
         let about = self.changes(branch).join("; ");
@@ -159,7 +164,7 @@ impl Session {
         write().with_context(|| format!("cannot write {}", file.display()))
     }
 
-    /// All that was changed on the way to a branch.
+    /// Returns the changes that lead from the original run to `branch`, oldest first.
     fn changes(&self, branch: usize) -> Vec<String> {
         let mut changes = Vec::new();
         let mut branch = branch;

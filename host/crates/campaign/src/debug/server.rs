@@ -1,4 +1,5 @@
-//! The session as a page in a browser: served to this machine alone, and only to who has the token in the address.
+//! Serves a debugging session as a web page. The server accepts only local connections, and every request
+//! must have the session's token in its URL.
 
 use std::io::Read;
 use std::sync::atomic::Ordering::Relaxed;
@@ -15,30 +16,30 @@ use tiny_http::{Header, Method, Request};
 
 use super::{Session, telling};
 
-/// Bytes of commands that are taken at a time.
+/// The maximum number of bytes of commands that are read from one request.
 const MAX_SAID: u64 = 1 << 16;
 
-/// A port with a debugger behind it.
+/// The debugger's HTTP server.
 pub struct Server {
     port: Port,
 }
 
-/// What the page is told after everything that it says.
+/// The JSON response that the page receives after each request with commands.
 #[derive(Serialize)]
 #[serde(rename_all = "kebab-case")]
 struct Told<'a> {
-    /// What happened where one is.
+    /// The description of the event at the current position.
     here: Vec<String>,
-    /// The answer; empty if it is that.
+    /// The output of the last command. Empty if that output is already in `here`.
     lines: Vec<String>,
-    /// Whether something could not be done: the last line says why.
+    /// Whether a command failed. If so, `lines` holds the error.
     has_failed: bool,
     current: usize,
-    /// How many events are done.
+    /// The current position: the number of events that have already happened.
     place: usize,
-    /// When that is, in milliseconds since the load began.
+    /// The time of the current position, in milliseconds since the load began.
     time: f64,
-    /// The message that is received there.
+    /// The message that the event at the current position delivers, if any.
     message: Option<MessageId>,
     nodes: &'a [String],
     branches: Vec<Branch<'a>>,
@@ -50,11 +51,12 @@ struct Branch<'a> {
     change: &'a str,
     parent: usize,
     verdict: String,
-    /// The first thing that is wrong.
+    /// The first violation in this branch.
     violation: Option<&'a String>,
-    /// Since when it differs from its parent, in milliseconds since the load began.
+    /// The time at which this branch diverges from its parent, in milliseconds since the load began.
     parts: Option<f64>,
-    /// Operations that came out otherwise than in the parent: the index there and here.
+    /// The operations whose results differ from the parent branch, each as its index in the parent and in
+    /// this branch.
     operations: &'a [[Option<usize>; 2]],
 }
 
@@ -64,19 +66,20 @@ impl Server {
         Ok(Server { port: Port::open()? })
     }
 
-    /// Where the page is.
+    /// The URL of the debugger page.
     pub fn url(&self) -> String {
         self.port.url()
     }
 
-    /// Serves a session until the page says `quit`. What the session is busy with can be asked and stopped meanwhile.
+    /// Serves a session until the page sends `quit`. While a command runs, the page can still query its
+    /// progress and cancel it.
     pub fn serve(&self, session: &mut Session) {
         let (work, (sender, requests)) = (session.work.clone(), mpsc::channel::<Request>());
         thread::scope(|scope| {
             scope.spawn(move || {
                 for mut request in requests {
                     let (answer, is_over) = self.answer(session, &mut request);
-                    // Who asked may be gone.
+                    // Ignore a failure to respond, because the browser may have disconnected.
                     let _ = request.respond(answer);
                     if is_over {
                         return self.port.close();
@@ -134,11 +137,12 @@ impl Server {
     }
 }
 
-/// Does what the lines say, one after the other, as long as it can be done.
+/// Executes each line of `said` as a command, and stops at the first error. Returns the JSON response, and
+/// whether the session has ended.
 fn tell(session: &mut Session, said: &str) -> (Vec<u8>, bool) {
     let (mut lines, mut has_failed, mut is_over) = (Vec::new(), false, false);
     for line in said.lines() {
-        // A stop that came too late was not meant for this.
+        // Discard a cancellation that arrived after the previous command had finished.
         session.work.begin();
         match session.obey(line) {
             Ok(reply) => {
@@ -158,7 +162,8 @@ fn tell(session: &mut Session, said: &str) -> (Vec<u8>, bool) {
         _ => None,
     };
     let mut here = telling::place(track, session.place);
-    // What is said of a place, such as its breakpoint, belongs there.
+    // If the output describes the current position, move all of it into `here`, including extra lines such as
+    // the breakpoint that was hit.
     if lines.starts_with(&here) {
         here = std::mem::take(&mut lines);
     }

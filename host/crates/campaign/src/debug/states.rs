@@ -1,5 +1,8 @@
-//! What every node held at any moment of a run. Turns tell only what changed, so some moments are kept as a whole: as many
-//! as it takes to be anywhere at once, and so few that they take no more room than the changes.
+//! Reconstructs the state of every node at any position in a run.
+//!
+//! Each event records only the changes to a state, so this module also keeps periodic snapshots of all
+//! states. Snapshots are frequent enough for fast seeking, but rare enough to need about as much memory as
+//! the changes do.
 
 use std::sync::Arc;
 
@@ -7,23 +10,23 @@ use glomers_simulator::inspection::difference;
 use glomers_simulator::inspection::turns::Turn;
 use serde_json::Value;
 
-/// Values that may change before a moment is kept, however small the states are.
+/// The minimum number of changed JSON values that triggers a snapshot, even if the states are small.
 const MIN_WEIGHT: usize = 1 << 12;
 
-/// Events before a moment is kept, however little changes.
+/// The maximum number of events between two snapshots, even if little has changed.
 const MAX_TURNS: usize = 1 << 12;
 
-/// What nodes hold, by their places; none if a node is down or shows nothing.
+/// The state of each node, by node index. An entry is `None` if the node is down or exposes no state.
 pub type States = Vec<Option<Arc<Value>>>;
 
-/// The moments that are kept.
+/// Periodic snapshots of all node states in a run.
 pub struct Moments {
-    /// After how many turns, and what every node held then. The first is the beginning.
+    /// Each snapshot with the number of events that precede it. The first snapshot is the start of the run.
     kept: Vec<(usize, States)>,
 }
 
 impl Moments {
-    /// The moments of a run of so many nodes.
+    /// Builds the snapshots from the events of a run with `nodes` nodes.
     pub fn of(turns: &[Turn], nodes: usize) -> Moments {
         let mut kept = vec![(0, vec![None; nodes])];
         let mut states: States = vec![None; nodes];
@@ -33,7 +36,7 @@ impl Moments {
             changed += turn.change.as_ref().map_or(0, weight);
             let since = done - kept.last().expect("the beginning is kept").0;
             if changed >= MIN_WEIGHT.max(held) || since >= MAX_TURNS {
-                // What has not changed since the last one is shared with it.
+                // The clone is cheap: states that have not changed are shared with the previous snapshot.
                 kept.push((done, states.clone()));
                 held = states.iter().flatten().map(|state| weight(state)).sum();
                 changed = 0;
@@ -42,7 +45,7 @@ impl Moments {
         Moments { kept }
     }
 
-    /// What every node held after so many turns.
+    /// Returns the state of every node after the first `done` events.
     pub fn at(&self, turns: &[Turn], done: usize) -> States {
         let (from, states) = &self.kept[self.last_before(done)];
         let mut states = states.clone();
@@ -50,7 +53,7 @@ impl Moments {
         states
     }
 
-    /// What one node held after so many turns.
+    /// Returns the state of one node after the first `done` events.
     pub fn of_node(&self, turns: &[Turn], done: usize, node: usize) -> Option<Arc<Value>> {
         let (from, states) = &self.kept[self.last_before(done)];
         let mut states: States =
@@ -60,7 +63,8 @@ impl Moments {
         states.swap_remove(node)
     }
 
-    /// Where the moments are between which a search can go back, the last first: pieces of the turns before `done`.
+    /// Splits the first `done` events into ranges that each start at a snapshot. Returns the last range
+    /// first, for a backward search.
     pub fn pieces_before(&self, done: usize) -> impl Iterator<Item = std::ops::Range<usize>> {
         let last = self.last_before(done);
         let end = move |place: usize| if place == last { done } else { self.kept[place + 1].0 };
@@ -72,7 +76,7 @@ impl Moments {
     }
 }
 
-/// Takes in what a turn has changed.
+/// Applies the state change of one event to `states`.
 pub fn advance(states: &mut States, turn: &Turn) {
     let Some(change) = &turn.change else { return };
     let state = &mut states[turn.node];
@@ -81,7 +85,7 @@ pub fn advance(states: &mut States, turn: &Turn) {
     *state = value.map(Arc::new);
 }
 
-/// How many values there are in one.
+/// Counts the JSON values in `value`, including itself and all nested values.
 fn weight(value: &Value) -> usize {
     1 + match value {
         Value::Array(elements) => elements.iter().map(weight).sum(),

@@ -1,4 +1,5 @@
-//! Where to stop on the way through a run: read from words, looked for forwards and backwards.
+//! Parses the debugger's stop conditions, and searches a run forwards or backwards for an event that meets
+//! one.
 
 use std::ops::Range;
 
@@ -10,34 +11,34 @@ use super::states::{States, advance};
 use super::track::{MarkKind, Track};
 use super::work::Work;
 
-/// What makes an event a place to stop.
+/// A condition that selects the events at which the debugger stops.
 #[derive(Debug)]
 pub enum Stop {
-    /// It is one.
+    /// Any event.
     Event,
-    /// A node is handed a message, of this type if one is named.
+    /// A node receives a message. If a type is given, the message must have that type.
     Message(Option<String>),
-    /// It is this node's.
+    /// Any event of the node with this index.
     Node(usize),
-    /// A field changes, of this node if one is named.
+    /// A field of a node's state changes. If a node index is given, only that node is watched.
     Change(Field, Option<usize>),
-    /// It is marked for one of these.
+    /// An event that has a mark of one of these kinds.
     Mark(&'static [MarkKind]),
     /// A condition becomes true.
     Condition(Condition),
 }
 
-/// A part of a state: the keys that lead there, joined with points.
+/// The path of a field in a node's state, as keys joined with dots, such as `log.0.term`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Field(String);
 
 impl Field {
-    /// The field of that name.
+    /// Creates a field from its dotted path.
     pub fn named(name: &str) -> Field {
         Field(name.to_owned())
     }
 
-    /// What stands there in a state.
+    /// Returns the value of this field in `state`, or `None` if the field does not exist.
     pub fn of<'s>(&self, state: Option<&'s Value>) -> Option<&'s Value> {
         self.0.split('.').try_fold(state?, |value, key| match value {
             Value::Array(elements) => elements.get(key.parse::<usize>().ok()?),
@@ -53,8 +54,8 @@ impl std::fmt::Display for Field {
 }
 
 impl Stop {
-    /// Reads `message [TYPE]`, `change FIELD [NODE]`, `assertion`, `anomaly`, the name of a node, or a condition. Fails with
-    /// what makes no sense.
+    /// Parses `message [TYPE]`, `change FIELD [NODE]`, `assertion`, `anomaly`, a node name, or a CEL
+    /// condition. On failure, returns an error message for the user.
     pub fn read(text: &str, nodes: &[String]) -> Result<Stop, String> {
         let node = |name: &str| {
             let place = nodes.iter().position(|node| node == name);
@@ -73,21 +74,24 @@ impl Stop {
         })
     }
 
-    /// What stands in the field that is watched before an event that may change it; none if it cannot.
+    /// Returns the value of the watched field before `event`. The outer `Option` is `None` if this stop
+    /// watches no field, or if the event cannot change the field.
     fn field_before(&self, event: &Turn, states: &States) -> Option<Option<Value>> {
         let Stop::Change(field, node) = self else { return None };
         let may_change = event.change.is_some() && node.is_none_or(|node| node == event.node);
         may_change.then(|| field.of(states[event.node].as_deref()).cloned())
     }
 
-    /// Whether one has to know what nodes hold.
+    /// Whether evaluating this stop requires the node states.
     fn needs_states(&self) -> bool {
         matches!(self, Stop::Change(..) | Stop::Condition(_))
     }
 }
 
-/// The next place after this one at which one of the stops is met, and which. Fails if a condition could not be decided
-/// anywhere, with the reason, or if it has been stopped.
+/// Finds the first position after `from` at which one of `stops` is met. Returns the position and the index
+/// of that stop.
+///
+/// Fails if the user cancels the search, or if no condition could be evaluated at any position.
 pub fn next(
     track: &Track,
     from: usize,
@@ -99,7 +103,7 @@ pub fn next(
     found.map_or_else(|| search.nothing_found(), |found| Ok(Some(found)))
 }
 
-/// The same backwards: the last place before this one.
+/// Like [`next`], but finds the last matching position before `from`.
 pub fn previous(
     track: &Track,
     from: usize,
@@ -107,7 +111,7 @@ pub fn previous(
     work: &Work,
 ) -> Result<Option<(usize, usize)>, String> {
     let mut search = Search::new(track, stops, work, from);
-    // The event that has just been done is where we are.
+    // Skip the event that led to the current position, so that the search does not match it again.
     for piece in track.pieces_before(from.saturating_sub(1)) {
         let mut last = None;
         search.find(piece, |found| {
@@ -124,16 +128,17 @@ pub fn previous(
     search.nothing_found()
 }
 
-/// A way through a piece of a run, in order of time.
+/// A search for stops. It scans each range of events in chronological order.
 struct Search<'a> {
     track: &'a Track,
     stops: &'a [&'a Stop],
     needs_states: bool,
-    /// Why a condition could not be decided, and whether one ever could.
+    /// The latest error from evaluating a condition. It is reported only if no evaluation has succeeded,
+    /// which `is_decided` records.
     undecided: Option<String>,
     is_decided: bool,
     work: &'a Work,
-    /// Events that have been looked at, and how many there are.
+    /// The number of events scanned so far, and the total number to scan.
     looked_at: [usize; 2],
     is_stopped: bool,
 }
@@ -154,7 +159,8 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Tells `is_enough` of every place in a piece where a stop is met, until it is enough.
+    /// Scans the events in `piece`, and calls `is_enough` with the position and stop index of each match.
+    /// Returns the first match for which `is_enough` returns true.
     fn find(
         &mut self,
         piece: Range<usize>,
@@ -224,7 +230,8 @@ impl<'a> Search<'a> {
             .then(|| Seen::new(&self.track.nodes()[node], state))
     }
 
-    /// Whether a condition holds. Where that cannot be said it does not.
+    /// Whether the condition of `stop` holds at `place`. A condition that cannot be evaluated counts as
+    /// false.
     fn holds(&mut self, stop: &Stop, seen: &[Option<Seen>], place: usize) -> bool {
         let Stop::Condition(condition) = stop else { return false };
         match condition.holds(seen.iter().flatten(), self.track.time_ns(place) as f64 / 1e9) {

@@ -1,4 +1,4 @@
-//! A run in words: where one is, what happened there, what it changed, and why.
+//! Formats the debugger's output: events, state changes, chains of causes, and comparisons of branches.
 
 use glomers_checker::checker::verdict::{plain_seconds, seconds};
 use glomers_checker::history::{Op, notation};
@@ -14,22 +14,22 @@ use super::comparison::{Comparison, Parting, fields};
 use super::track::Track;
 use super::why::{Link, Reason};
 
-/// Bytes of a value or a message that are told.
+/// The maximum number of bytes to print of a value or a message.
 const MAX_TEXT: usize = 160;
 
-/// Changed fields, messages, and whatever else there may be many of.
+/// The maximum number of items to print from a list, such as changed fields or sent messages.
 const MAX_LINES: usize = 8;
 
-/// Links of a chain of causes.
+/// The maximum number of steps to print from a chain of causes.
 const MAX_LINKS: usize = 20;
 
-/// A moment since the load began.
+/// Formats a time since the start of the load, in seconds.
 pub fn moment(time_ns: i64) -> String {
     format!("{} s", plain_seconds(time_ns))
 }
 
-/// The event before a place: what happened around it since the one before, whose it was, what it changed, what it is marked
-/// for.
+/// Describes the event that leads to position `place`. The output lists the faults and lost messages since
+/// the previous event, then the event itself, its state changes and its marks.
 pub fn place(track: &Track, place: usize) -> Vec<String> {
     let Some(turn) = track.turn_before(place) else { return vec!["before the first event".to_owned()] };
     let before_ns = track.turn_before(place - 1).map_or(0, |turn| turn.time_ns);
@@ -40,7 +40,7 @@ pub fn place(track: &Track, place: usize) -> Vec<String> {
     lines
 }
 
-/// An event, the message that it was about, and what it changed.
+/// Describes an event, the message that it delivered, and the state changes that it caused.
 pub fn happened(track: &Track, event: usize) -> Vec<String> {
     let turn = &track.turns()[event];
     let mut lines = vec![self::event(track, event)];
@@ -57,10 +57,12 @@ pub fn happened(track: &Track, event: usize) -> Vec<String> {
     lines
 }
 
-/// An event in a line: `@412  0.504 s  n2  received append #31 from n1; sent append_ok #35 to n1`.
+/// Describes an event in one line:
+/// `@412  0.504 s  n2  received append #31 from n1; sent append_ok #35 to n1`.
 pub fn event(track: &Track, turn: usize) -> String {
     let event = &track.turns()[turn];
-    // A node's events include those of its client program.
+    // Use the message's destination as the name, because the events of a node include those of its client
+    // program.
     let node = match event.cause {
         Cause::Message(message) => track.recording.messages.dest(message),
         _ => &track.nodes()[event.node],
@@ -82,7 +84,7 @@ pub fn event(track: &Track, turn: usize) -> String {
     format!("@{}  {}  {node}  {cause}{sent}", turn + 1, moment(track.since_load_ns(event.time_ns)))
 }
 
-/// What the end of a node cost its disk.
+/// Describes the data that a node's disk lost when the node stopped in the event `end`.
 fn lost_on_disk(track: &Track, end: &Turn) -> String {
     let (time_ns, node) = (track.since_load_ns(end.time_ns), &track.nodes()[end.node]);
     let mut faults =
@@ -95,7 +97,8 @@ fn lost_on_disk(track: &Track, end: &Turn) -> String {
     loss.unwrap_or_default()
 }
 
-/// A message's sender, receiver and type. A segment has the server's port, and its first line or size in place of a type.
+/// Returns a message's sender, receiver and type. For a TCP segment, the server's address includes its port,
+/// and the segment's first line or size replaces the type.
 pub(super) fn envelope(track: &Track, message: MessageId) -> Option<(String, String, String)> {
     let (src, dest, kind) = track.ends(message)?;
     Some(match Addressed::of(&track.recording.messages, message) {
@@ -116,7 +119,8 @@ fn sent(track: &Track, node: &str, message: MessageId) -> String {
     format!("{kind} #{message}{from} to {dest}")
 }
 
-/// What network and nemesis did after one moment and until another, on the run's clock.
+/// Describes the lost messages and the faults after `from_ns` and up to `to_ns`. Both times are on the run's
+/// clock.
 pub fn around(track: &Track, [from_ns, to_ns]: [u64; 2]) -> Vec<String> {
     let recording = &track.recording;
     let is_between =
@@ -156,7 +160,8 @@ pub fn around(track: &Track, [from_ns, to_ns]: [u64; 2]) -> Vec<String> {
     told
 }
 
-/// What services and clients sent after one moment and until another, on the run's clock, that arrived later.
+/// Describes the messages that services and clients sent after `from_ns` and up to `to_ns`, and that arrived
+/// after `to_ns`. Both times are on the run's clock.
 pub fn under_way(track: &Track, [from_ns, to_ns]: [u64; 2]) -> Vec<String> {
     let moments = track.moments();
     let [first, end] =
@@ -174,7 +179,7 @@ pub fn under_way(track: &Track, [from_ns, to_ns]: [u64; 2]) -> Vec<String> {
     told.take(MAX_LINES).collect()
 }
 
-/// What happened to a message, in a line.
+/// Describes in one line that a message was sent, received or lost.
 fn message_moment(track: &Track, moment: &Moment) -> String {
     let messages = &track.recording.messages;
     let (src, dest, kind) = envelope(track, moment.message).expect("it was recorded");
@@ -188,7 +193,7 @@ fn message_moment(track: &Track, moment: &Moment) -> String {
     }
 }
 
-/// The fields of a state that changed, a line each.
+/// Describes the fields that differ between two states, with one line per field.
 fn changes(before: Option<&Value>, after: Option<&Value>) -> Vec<String> {
     let fields = fields(before, after);
     let told = fields.iter().take(MAX_LINES).map(|(path, old, new)| {
@@ -200,12 +205,13 @@ fn changes(before: Option<&Value>, after: Option<&Value>) -> Vec<String> {
     told
 }
 
-/// A value, cut if it is long.
+/// Formats a JSON value, and truncates it if it is long.
 pub fn value(value: Option<&Value>) -> String {
     value.map_or_else(|| "nothing".to_owned(), |value| short(&value.to_string()))
 }
 
-/// Why a field is what it is.
+/// Formats the output of the `why` command: a field's current and previous values, and the chain of events
+/// that caused the change.
 pub fn reason(track: &Track, field: &str, node: &str, reason: &Reason) -> Vec<String> {
     let Reason { before, now, links } = reason;
     let mut lines = vec![format!(
@@ -242,12 +248,12 @@ fn link(track: &Track, link: &Link) -> String {
     }
 }
 
-/// An operation by its question.
+/// Describes an operation by its request, process and invocation time.
 fn asked(op: &Op) -> String {
     format!("{} (process {}, {})", notation::request(op), op.process, seconds(op.time_ns))
 }
 
-/// A text, cut if it is long.
+/// Truncates `text` with an ellipsis if it is long.
 pub fn short(text: &str) -> String {
     match text.len() <= MAX_TEXT {
         true => text.to_owned(),
@@ -255,14 +261,14 @@ pub fn short(text: &str) -> String {
     }
 }
 
-/// How an operation came out.
+/// Describes an operation with its result, or returns "not invoked" if the run has no such operation.
 fn answered(track: &Track, invocation: Option<usize>) -> String {
     let Some(invocation) = invocation else { return "not invoked".to_owned() };
     let history = &track.recording.history;
     notation::operation(&history.ops()[invocation], history.completion_of(invocation))
 }
 
-/// What is different in two runs, which go by these names.
+/// Describes the differences between two runs. `names` holds the label of each run.
 pub fn comparison(runs: [&Track; 2], names: [&str; 2], comparison: &Comparison) -> Vec<String> {
     let mut lines = Vec::new();
     let Some(Parting { time_ns, moments }) = &comparison.first else {
@@ -302,7 +308,7 @@ pub fn comparison(runs: [&Track; 2], names: [&str; 2], comparison: &Comparison) 
     lines
 }
 
-/// What nodes hold otherwise at a moment.
+/// Describes the differences between the node states of two runs at `time_ns`.
 pub fn states(runs: [&Track; 2], time_ns: i64) -> Vec<String> {
     let [ours, theirs] = runs.map(|run| run.states(run.place_at(time_ns)));
     let mut lines = Vec::new();

@@ -1,4 +1,5 @@
-//! The session on a terminal, or from a file of commands: then every line is repeated, so that what comes out can be read.
+//! Runs a debugging session on standard input. If the input is not a terminal, each command is echoed, so
+//! that the output reads as a transcript.
 
 use std::io::{self, BufRead, BufReader, IsTerminal, Write};
 
@@ -8,8 +9,8 @@ use glomers_protocol::excerpt;
 use super::commands::Reply;
 use super::{Session, telling};
 
-/// Talks with whoever is at standard input until they have had enough; `obey` has the session do what a line says. Says whether
-/// everything could be done that was said.
+/// Reads commands from standard input until `quit` or the end of the input, and executes each with `obey`.
+/// Returns false if a command failed and the input is not a terminal.
 pub fn talk(
     session: &mut Session,
     obey: impl Fn(&mut Session, &str) -> anyhow::Result<Reply>,
@@ -29,10 +30,10 @@ pub fn talk(
             out.flush()?;
         }
         let Some(mut line) = lines.next().transpose()? else { return Ok(is_done) };
-        // Ctrl-C at the prompt was not meant for this.
+        // Discard a Ctrl-C that was pressed at the prompt, so that it does not cancel this command.
         session.work.begin();
         match is_terminal {
-            // Nobody wants to type `step` a hundred times.
+            // An empty line repeats the previous command, which makes stepping easier.
             true if line.trim().is_empty() => line.clone_from(&before),
             true => {}
             false => tell(&[format!("> {line}")])?,
@@ -49,7 +50,7 @@ pub fn talk(
     }
 }
 
-/// Prints each entry as exactly one line, whatever a node has put into it.
+/// Prints each entry as exactly one line, even if it contains line breaks or control characters from a node.
 fn tell(lines: &[String]) -> io::Result<()> {
     let mut out = io::stdout().lock();
     lines.iter().try_for_each(|line| writeln!(out, "{}", excerpt(line, usize::MAX)))?;

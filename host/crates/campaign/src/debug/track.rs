@@ -1,5 +1,7 @@
-//! A run that has been, to walk over: its events in order, what nodes held after each, and what is worth stopping at.
-//! Nothing runs here, so back is as near as forth.
+//! A recorded run as the debugger sees it: the events in order, the node states after each event, and marks
+//! on notable events.
+//!
+//! This module only reads the recording and runs no node, so moving backwards is as cheap as moving forwards.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -18,49 +20,51 @@ use serde_json::Value;
 
 use super::states::{Moments, States};
 
-/// A run, ready to be walked over. A place in it is the number of events that are done.
+/// A recorded run that the debugger can step through. A position in the run, called a *place*, is the number
+/// of events that have already happened.
 pub struct Track {
-    /// Everything that was recorded.
+    /// The run's recorded events, messages, history and faults.
     pub recording: Recording,
     /// The verdict.
     pub valid: Valid,
-    /// The verdict as a heading shows it.
+    /// The verdict, formatted for a heading.
     pub(super) verdict: String,
-    /// What is wrong, a line each.
+    /// A one-line description of each violation.
     pub violations: Vec<String>,
-    /// What must come out when it is done again: `valid`, or the first thing that is wrong; none if nobody knows.
+    /// The result that a replay should expect: `valid`, or the most serious problem. `None` if the verdict is
+    /// unknown.
     pub outcome: Option<String>,
-    /// What is worth stopping at, in order.
+    /// The marks on notable events, sorted by event.
     pub marks: Vec<Mark>,
     moments: Moments,
-    /// What happened to messages.
+    /// Every send, receipt and loss of a message, in chronological order.
     happened: Vec<Moment>,
 }
 
-/// An event that is worth stopping at.
+/// A mark on a notable event, at which the debugger can stop.
 #[derive(Clone, Debug)]
 pub struct Mark {
-    /// Which event, from 0.
+    /// The index of the event, starting at 0.
     pub turn: usize,
-    /// What it is about.
+    /// The reason why the event is marked.
     pub kind: MarkKind,
-    /// What is to be said, in a line.
+    /// A one-line description for the user.
     pub text: String,
 }
 
-/// What an event is marked for.
+/// The reason why an event is marked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MarkKind {
     /// An assertion was met for the first time.
     Met,
-    /// An assertion was broken, or an invariant.
+    /// An assertion failed, or an invariant was violated.
     Broken,
-    /// Something else shows that is wrong with the run.
+    /// Any other violation becomes visible at this event.
     Anomaly,
 }
 
 impl Track {
-    /// The track of a run that has been judged.
+    /// Builds a track from a finished run and the results of its checks.
     pub fn of(test: &Test, about: About, run: Run, results: &Results) -> Result<Track, serde_json::Error> {
         let nodes = &test.options.nodes;
         let violations = &results.violations;
@@ -85,73 +89,74 @@ impl Track {
         })
     }
 
-    /// All events of nodes.
+    /// The events of all nodes, in chronological order.
     pub fn turns(&self) -> &[Turn] {
         &self.recording.turns
     }
 
-    /// The last event that is done at a place; none at the beginning.
+    /// The last event before position `place`. `None` at the start of the run.
     pub fn turn_before(&self, place: usize) -> Option<&Turn> {
         self.turns().get(place.checked_sub(1)?)
     }
 
-    /// The nodes, by their places.
+    /// The node names, by node index.
     pub fn nodes(&self) -> &[String] {
         &self.recording.about.nodes
     }
 
-    /// What every node holds at a place.
+    /// The state of every node at position `place`.
     pub fn states(&self, place: usize) -> States {
         self.moments.at(self.turns(), place)
     }
 
-    /// What a node holds at a place; none if it is down or shows nothing.
+    /// The state of one node at position `place`. `None` if the node is down or exposes no state.
     pub fn state(&self, place: usize, node: usize) -> Option<Arc<Value>> {
         self.moments.of_node(self.turns(), place, node)
     }
 
-    /// Pieces of the events before a place, the last first, to search backwards.
+    /// Splits the events before `place` into ranges for a backward search. The last range comes first.
     pub fn pieces_before(&self, place: usize) -> impl Iterator<Item = Range<usize>> {
         self.moments.pieces_before(place)
     }
 
-    /// When a place is, in nanoseconds since the load began; negative before.
+    /// The time of position `place`, in nanoseconds since the load began. It is negative before the load.
     pub fn time_ns(&self, place: usize) -> i64 {
         self.since_load_ns(self.turn_before(place).map_or(0, |turn| turn.time_ns))
     }
 
-    /// A time on the run's clock, since the load began.
+    /// Converts a time on the run's clock to nanoseconds since the load began.
     pub fn since_load_ns(&self, time_ns: u64) -> i64 {
         let clock = |time_ns: u64| i64::try_from(time_ns).unwrap_or(i64::MAX);
         clock(time_ns) - clock(self.recording.about.load_began_ns)
     }
 
-    /// The place at which everything is done that happened until then, in nanoseconds since the load began.
+    /// The position after all events up to the given time, which is in nanoseconds since the load began.
     pub fn place_at(&self, since_load_ns: i64) -> usize {
         self.turns().partition_point(|turn| self.since_load_ns(turn.time_ns) <= since_load_ns)
     }
 
     // Messages
 
-    /// What happened to messages, in order.
+    /// Every send, receipt and loss of a message, in chronological order.
     pub fn moments(&self) -> &[Moment] {
         &self.happened
     }
 
-    /// Who sent a message, to whom, and its type; none if there is no such message.
+    /// The sender, receiver and type of a message. `None` if the message does not exist.
     pub fn ends(&self, message: MessageId) -> Option<(&str, &str, String)> {
         let messages = &self.recording.messages;
         let is_known = messages.messages().contains(&message);
         is_known.then(|| (messages.src(message), messages.dest(message), messages.kind(message)))
     }
 
-    /// The event in which a node sent a message; none if it was no node.
+    /// The index of the event in which a node sent the message. `None` if the sender was not a node.
     pub fn sender(&self, message: MessageId) -> Option<usize> {
         let place = self.turns().partition_point(|turn| turn.sent[1] <= message);
         self.turns().get(place).filter(|turn| turn.messages().contains(&message)).map(|_| place)
     }
 
-    /// The event in which a node was handed a message, for the first time if there were two.
+    /// The index of the event in which a node received the message. For a duplicated message, this is the
+    /// first delivery.
     pub fn receiver(&self, message: MessageId) -> Option<usize> {
         let moments = self.moments();
         let is_sent = |moment: usize| {
@@ -164,7 +169,7 @@ impl Track {
     }
 }
 
-/// Where something was done that was to be done at least once.
+/// Marks the event at which each `sometimes` or `reachable` assertion was first satisfied.
 fn met(run: &Run, nodes: &[String]) -> impl Iterator<Item = Mark> {
     let is_sought = |claim| matches!(claim, Claim::Sometimes | Claim::Reachable);
     let known = run.assertions.known.iter().filter(move |((claim, _), _)| is_sought(*claim));
@@ -176,7 +181,8 @@ fn met(run: &Run, nodes: &[String]) -> impl Iterator<Item = Mark> {
     })
 }
 
-/// Where something shows that is wrong: once for each node that did it, or when it shows.
+/// Marks the events at which a violation becomes visible. A finding that names nodes gets one mark per node,
+/// and any other finding gets at most one mark.
 fn shown(run: &Run, nodes: &[String], finding: &Finding) -> Vec<Mark> {
     let kind = match finding.kind {
         Anomaly::BrokenAssertion | Anomaly::BrokenInvariant => MarkKind::Broken,
@@ -201,15 +207,16 @@ fn shown(run: &Run, nodes: &[String], finding: &Finding) -> Vec<Mark> {
     finding.nodes.iter().zip(messages).filter_map(turn).map(mark).collect()
 }
 
-/// The end of the operation at which a finding becomes visible. Of several that end in that instant, as final reads do, it is the
-/// one with the wrong result.
+/// Returns the completion of the operation at which a finding becomes visible. If several operations complete
+/// at that instant, as final reads do, prefers the operation with the wrong result.
 fn failed_operation<'h>(history: &'h History, finding: &Finding) -> Option<&'h Op> {
     let last = finding.shown_by(history)?;
     let own = finding.op_index.and_then(|op| history.completion_of(op).or_else(|| history.ops().get(op)));
     Some(own.filter(|own| own.time_ns == last.time_ns).unwrap_or(last))
 }
 
-/// The event in which a node sent the last reply of an operation, or received the request that it did not answer.
+/// Finds the event in which a node sent an operation's last reply. If the node did not reply, finds the event
+/// in which it received the request.
 fn turn_of_operation(run: &Run, invocation: usize) -> Option<usize> {
     let &(message, _) = run.exchanges.iter().rfind(|(_, operation)| *operation as usize == invocation)?;
     run.turns
@@ -217,8 +224,8 @@ fn turn_of_operation(run: &Run, invocation: usize) -> Option<usize> {
         .position(|turn| turn.messages().contains(&message) || turn.cause == Cause::Message(message))
 }
 
-/// The event that happened at a time, to a node and for a message if that is known. Idle ones are not recorded; then it is the
-/// node's last one before.
+/// Finds the event at `time_ns` that matches `node` and `message`, where those are given. Idle events are not
+/// recorded, so if no event matches, returns the node's latest event up to that time.
 fn turn_of(
     run: &Run,
     nodes: &[String],

@@ -1,5 +1,7 @@
-//! What would have been: a change of what was decided in a run, which is then run anew. Everything else is decided as it was,
-//! or by another seed from there on.
+//! Builds the test for a what-if branch by making one change to a run's schedule.
+//!
+//! All other decisions in the schedule stay the same, except that `Reseed` lets a new seed make the decisions
+//! after the current position.
 
 use std::collections::BTreeSet;
 
@@ -16,27 +18,28 @@ use super::track::Track;
 
 const NS_PER_MS: u64 = 1_000_000;
 
-/// A change of what was decided. Faults begin right after the moment at which somebody looks.
+/// A change to a run's schedule. An added fault begins right after the debugger's current position.
 #[derive(Clone, Debug, PartialEq)]
 pub enum WhatIf {
-    /// A message is lost.
+    /// Drops a message.
     Lose(MessageId),
-    /// A message takes so many milliseconds longer.
+    /// Delays a message by this many additional milliseconds.
     Delay(MessageId, u64),
-    /// A message arrives a second time, so many milliseconds after the first.
+    /// Delivers a message a second time, this many milliseconds after the first.
     Duplicate(MessageId, u64),
-    /// A fault begins, and ends after so many nanoseconds or when everything is healed.
+    /// Injects a fault that lasts this many nanoseconds. Without a duration, it lasts until all faults are
+    /// healed.
     Fault(FaultAction, Option<u64>),
-    /// Faults that last end.
+    /// Ends all active faults.
     Heal,
-    /// The fault at this index of the run's entries does not happen.
+    /// Removes the fault at this index of the schedule's entries.
     Without(usize),
-    /// A seed decides from there on.
+    /// Lets this seed make all decisions after the current position.
     Reseed(Seed),
 }
 
-/// A test that runs a variant of a run. `at_ns` is the moment at which somebody looks, since the load began. Fails, in words,
-/// if there is nothing to change.
+/// Returns a test that replays `run` with one change. `at_ns` is the debugger's current time, since the load
+/// began. Returns an error message for the user if the change does not apply.
 pub fn variant(track: &Track, run: &Candidate, at_ns: i64, what_if: &WhatIf) -> Result<Test, String> {
     let mut entries = run.entries.clone();
     let mut fork = None;
@@ -64,7 +67,8 @@ pub fn variant(track: &Track, run: &Candidate, at_ns: i64, what_if: &WhatIf) -> 
         WhatIf::Without(index) => entries.retain(|entry| *entry != run.entries[*index]),
         WhatIf::Reseed(seed) => {
             let from_ns = moment_after(run, at_ns)?;
-            // The seed ends what it could have begun itself. The rest would last for ever.
+            // The new seed ends only the kinds of faults that the test enables. End all other faults here, or
+            // they would never end.
             let is_foreign =
                 |action: &FaultAction| !action.fault().is_some_and(|kind| run.test.faults.has(kind));
             end_faults(&mut entries, from_ns - 1, is_foreign);
@@ -78,16 +82,19 @@ pub fn variant(track: &Track, run: &Candidate, at_ns: i64, what_if: &WhatIf) -> 
 /// A fault in the schedule of a run.
 #[derive(Clone, Copy)]
 pub struct ScheduledFault {
-    /// Its index among the run's entries.
+    /// The fault's index in the schedule's entries.
     pub index: usize,
-    /// Its kind, such as `kill`.
+    /// The kind of fault, such as `kill`.
     pub family: &'static str,
-    /// When it begins, since the load began.
+    /// The fault's start time, in nanoseconds since the load began.
     pub from_ns: i64,
 }
 
-/// The next fault, of one family if that is given. If none follows, it is the last one: the page opens at the violation, after
-/// the faults that caused it.
+/// Selects the fault that the `without` command removes: the first fault after `at_ns`, limited to `family`
+/// if that is given.
+///
+/// If no fault follows, selects the last fault of the run. This helps on the browser page, which opens at the
+/// violation, and therefore after the faults that caused it.
 pub fn fault_to_skip(run: &Candidate, at_ns: i64, family: Option<&str>) -> Result<ScheduledFault, String> {
     let mut faults = Vec::new();
     for (index, entry) in run.entries.iter().enumerate() {
@@ -108,7 +115,8 @@ pub fn fault_to_skip(run: &Candidate, at_ns: i64, family: Option<&str>) -> Resul
     })
 }
 
-/// The moment after another, if the nemesis can act then.
+/// Returns the nanosecond after `at_ns`. Fails if `at_ns` is outside the load phase, because faults can only
+/// occur during the load.
 fn moment_after(run: &Candidate, at_ns: i64) -> Result<u64, String> {
     let load_ns = run.test.time_limit_ns;
     match u64::try_from(at_ns) {
@@ -120,7 +128,7 @@ fn moment_after(run: &Candidate, at_ns: i64) -> Result<u64, String> {
     }
 }
 
-/// Ends the faults that last at a moment, as far as they are meant. Says how many there are.
+/// Ends each fault that is active at `at_ns` and that `is_meant` accepts. Returns the number of faults ended.
 fn end_faults(entries: &mut [Entry], at_ns: u64, is_meant: impl Fn(&FaultAction) -> bool) -> usize {
     let mut ended = 0;
     for entry in entries {
@@ -135,7 +143,8 @@ fn end_faults(entries: &mut [Entry], at_ns: u64, is_meant: impl Fn(&FaultAction)
     ended
 }
 
-/// Changes what becomes of a message; `alter` is told how many milliseconds it takes.
+/// Changes the schedule entry that decides how a message is delivered. `alter` receives the entry's fate and
+/// the message's current latency in milliseconds.
 fn change(
     track: &Track,
     run: &Candidate,
@@ -155,7 +164,8 @@ fn change(
     Ok(())
 }
 
-/// The name of a message in a schedule.
+/// Returns the name by which a schedule identifies a message: its sender, its receiver, and its sequence
+/// number on that link.
 fn name(track: &Track, message: MessageId) -> Result<MessageName, String> {
     let messages = &track.recording.messages;
     let (src, dest, _) = track.ends(message).ok_or_else(|| format!("there is no message #{message}"))?;
@@ -174,7 +184,7 @@ fn name(track: &Track, message: MessageId) -> Result<MessageName, String> {
     Ok(MessageName { src: from as u32, dest: to as u32, nth: nth as u32 })
 }
 
-/// How long a message was on its way, if it arrived.
+/// The latency of a message in milliseconds, or `None` if it never arrived.
 fn latency_ms(track: &Track, message: MessageId) -> Option<u64> {
     let mut moments = track.moments().iter().filter(|moment| moment.message == message);
     let sent = moments.next()?;
@@ -182,12 +192,12 @@ fn latency_ms(track: &Track, message: MessageId) -> Option<u64> {
     Some((received.time_ns - sent.time_ns) / NS_PER_MS)
 }
 
-/// A fault that hits nodes by name.
+/// Returns fault targets that consist of exactly the given nodes.
 pub fn targets(nodes: Vec<usize>) -> Targets {
     Targets { share: None, nodes }
 }
 
-/// Every link between some nodes and all others.
+/// Returns the links, in both directions, between the `isolated` nodes and all other nodes.
 pub fn around(isolated: &[usize], nodes: usize) -> Links {
     Links::such_that(nodes, |src, dest| isolated.contains(&src) != isolated.contains(&dest))
 }

@@ -1,9 +1,9 @@
-//! What a session is busy with, as seen from elsewhere: how far it has come, and that it is to stop.
+//! Lets another thread read the progress of a running debugger command, and cancel the command.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 
-/// Something that may take long. Its clones are about the same.
+/// The progress and the cancellation flag of a debugger command. All clones share the same state.
 #[derive(Clone, Default)]
 pub struct Work {
     is_stopped: Arc<AtomicBool>,
@@ -11,29 +11,30 @@ pub struct Work {
 }
 
 impl Work {
-    /// Begins anew: what was to stop has stopped.
+    /// Resets the progress and the cancellation flag for the next command.
     pub(super) fn begin(&self) {
         self.is_stopped.store(false, Relaxed);
         self.percent.store(0, Relaxed);
     }
 
-    /// Notes how far it has come. False if it has to stop.
+    /// Records that `done` of `all` steps are complete. Returns false if the command has been cancelled.
     pub(super) fn goes_on(&self, done: u64, all: u64) -> bool {
         self.percent.store((done * 100 / all.max(1)).min(100), Relaxed);
         !self.is_stopped.load(Relaxed)
     }
 
-    /// How far it has come.
+    /// The progress of the current command, from 0 to 100.
     pub fn percent(&self) -> u64 {
         self.percent.load(Relaxed)
     }
 
-    /// Whether it has to stop: set it, and the session is soon where it was.
+    /// The cancellation flag. Setting it aborts the current command, and leaves the session's position
+    /// unchanged.
     pub fn stop(&self) -> &Arc<AtomicBool> {
         &self.is_stopped
     }
 
-    /// What is said of what has been stopped.
+    /// The error message for a cancelled command.
     pub(super) fn told(&self) -> String {
         format!("stopped at {}%; the position is unchanged", self.percent())
     }

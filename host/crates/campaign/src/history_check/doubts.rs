@@ -1,4 +1,5 @@
-//! What keeps a history from showing what its judge would take it for: another workload's operations, or keys that it does not know.
+//! Detects histories that do not fit their checker, for example because they have another workload's
+//! operations, or keys that the checker ignores.
 
 use glomers_checker::checker::skipped::Vocabulary;
 use glomers_checker::checker::verdict::{Finding, NO_CLIENTS, NO_RESULTS};
@@ -8,10 +9,10 @@ use glomers_protocol::quote;
 
 use super::judge::Judge;
 
-/// How many names of unknown operations a warning lists.
+/// The maximum number of unknown operation names that a warning lists.
 const MAX_NAMES: usize = 16;
 
-/// Why the judge can say nothing of the history, if it cannot.
+/// Returns the reason why `judge` cannot check this history, or `None` if it can.
 pub(super) fn unfit(recorded: &Recorded, judge: &Judge) -> Option<String> {
     let no_results = || recorded.history.file_notes().lacks_results.then(|| NO_RESULTS.to_owned());
     on_several_registers(&recorded.history, judge)
@@ -20,7 +21,8 @@ pub(super) fn unfit(recorded: &Recorded, judge: &Judge) -> Option<String> {
         .or_else(no_results)
 }
 
-/// What makes this verdict on the history doubtful.
+/// Returns warnings about anything that makes the verdict less reliable, such as skipped operations or
+/// ignored keys.
 pub(super) fn warnings(recorded: &Recorded, judge: &Judge, verdict: Valid) -> Vec<Finding> {
     let history = &recorded.history;
     let silence = match history.client_ops().next() {
@@ -36,14 +38,16 @@ pub(super) fn warnings(recorded: &Recorded, judge: &Judge, verdict: Valid) -> Ve
     others.into_iter().flatten().collect()
 }
 
-/// Leaves open the violations that may only be due to skipped operations.
+/// Downgrades a violation to unknown if an operation that the checker skipped could explain it.
 pub(super) fn allow_for_skipped(checked: &mut Checked, history: &History, judge: &Judge) {
     let operations = judge.understood_operations();
     checked.allow_for_skipped(history, Vocabulary { operations: &operations, has_keys: judge.has_keys() });
 }
 
-/// Makes a named checker's verdict unknown if it had nothing to check. A workload keeps Maelstrom's verdict.
-/// `has_check` is false if the requested models forbid nothing that the checker detects.
+/// Changes a standalone checker's verdict from valid to unknown if the checker had nothing to check. A
+/// workload's verdict is not changed, so that it matches Maelstrom's.
+///
+/// `has_check` is false if the requested consistency models forbid no anomaly that the checker detects.
 pub(super) fn require_evidence(checked: &mut Checked, history: &History, judge: &Judge, has_check: bool) {
     if checked.valid == Valid::True
         && judge.is_named_checker()
@@ -64,7 +68,7 @@ fn unreadable_time(history: &History) -> Option<Finding> {
     Some(Finding::overall(Anomaly::MalformedOperation, text))
 }
 
-/// That there is nothing but operations of another workload.
+/// Returns an error message if the history has client operations, but none that is in `operations`.
 fn foreign(history: &History, operations: &[&str]) -> Option<String> {
     let first = history.client_ops().next()?;
     if history.client_ops().any(|op| Vocabulary { operations, has_keys: false }.knows(op)) {
@@ -74,7 +78,8 @@ fn foreign(history: &History, operations: &[&str]) -> Option<String> {
     Some(format!("the history has `{found}`, but none of this workload's operations (`{wanted}`); check -w"))
 }
 
-/// That a checker of other register models was given the transactions of Knossos's multi-register model.
+/// Returns an error message if the history has transactions of Knossos's multi-register model, but the
+/// checker is for a different register model.
 fn on_several_registers(history: &History, judge: &Judge) -> Option<String> {
     let names: &[&str] = match &*judge.name {
         "register" | "cas-register" => &["read", "write", "r", "w"],
@@ -94,7 +99,8 @@ fn on_several_registers(history: &History, judge: &Judge) -> Option<String> {
     })
 }
 
-/// That a judge of one object was given the operations on several: these would contradict each other.
+/// Returns an error message if a single-object checker is given operations on several keys. The checker would
+/// mix up the keys and report false violations.
 fn on_many_objects(recorded: &Recorded, judge: &Judge) -> Option<String> {
     let history = &recorded.history;
     let is_pair = |op: &Op| op.value.as_list().is_some_and(|parts| parts.len() == 2);
@@ -119,14 +125,15 @@ fn has_several_keys(recorded: &Recorded) -> bool {
     keys.any(|key| Some(key) != first)
 }
 
-/// That a field `key` did not count.
+/// Returns a warning if the operations have different `key` fields, which the checker ignores.
 fn ignored_keys(recorded: &Recorded, judge: &Judge) -> Option<Finding> {
     let is_ignored = !judge.has_keys() && has_several_keys(recorded);
     let text = format!("{} ignores the `key` field of operations", judge.name);
     is_ignored.then(|| Finding::overall(Anomaly::MalformedOperation, text))
 }
 
-/// Operations that a checker does not know: they may have changed what it judges.
+/// Returns a warning that lists the operations which the checker skips as unknown. Such operations may have
+/// changed the data that the checker examines.
 fn passed_over(history: &History, operations: &[&str]) -> Option<Finding> {
     let mut strange: Vec<&Op> = Vec::new();
     for op in history.invocations().filter(|op| !Vocabulary { operations, has_keys: false }.knows(op)) {

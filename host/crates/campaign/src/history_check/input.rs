@@ -1,5 +1,5 @@
-//! Finds the file that `host check` or `host report` was given, and checks each history in it with what the files
-//! beside it say about the run.
+//! Finds the history file for `host check` or `host report`, and checks each history in it. The other files
+//! in the run's directory supply the run's options and how it ended.
 
 use std::fs::File;
 use std::io::{self, Read};
@@ -20,20 +20,21 @@ use super::stored::StoredResults;
 use super::{Options, doubts, order};
 use crate::Loader;
 
-/// A file of histories, and the run that wrote it.
+/// A file of histories, with the available information about the run that wrote it.
 pub struct Input<'o> {
-    /// The file with the histories, or `-`.
+    /// The path of the history file, or `-` for standard input.
     pub file: PathBuf,
     pub(super) options: &'o Options,
     pub(super) loader: &'o dyn Loader,
     tested: Option<Tested>,
     pub(super) maelstrom: Option<MaelstromRun>,
-    /// The run's `jepsen.log`, and what it says.
+    /// The path and parsed contents of the run's `jepsen.log`.
     log: Option<(PathBuf, RunLog)>,
 }
 
 impl<'o> Input<'o> {
-    /// `path` is a file, the folder of a run, or `-`.
+    /// Finds the history file and reads the run's other files. `path` is a history file, a run directory, or
+    /// `-` for standard input.
     pub fn find(path: &Path, options: &'o Options, loader: &'o dyn Loader) -> Result<Input<'o>> {
         let file = if path.is_dir() { history_in(path)? } else { path.to_owned() };
         let tested = Tested::beside(&file)?;
@@ -44,12 +45,13 @@ impl<'o> Input<'o> {
         Ok(Input { file, options, loader, tested, maelstrom, log })
     }
 
-    /// Which process talked to which node, if that is known.
+    /// The mapping from client processes to nodes, if the run's files record it.
     pub(super) fn contacts(&self) -> Option<Contacts> {
         self.tested.as_ref().map(Tested::contacts).or_else(|| self.maelstrom.as_ref()?.contacts())
     }
 
-    /// Checks every history and passes it to `visit`; returns the worst verdict. `judge` is the one that `-w` names.
+    /// Checks every history in the file, passes each result to `visit`, and returns the worst verdict.
+    /// `judge` is the workload or checker that `-w` names.
     pub fn check_each(
         &self,
         judge: Option<Judge>,
@@ -64,7 +66,8 @@ impl<'o> Input<'o> {
             {
                 Ok(recorded) => recorded,
                 Err(error) => {
-                    // Others may follow.
+                    // Continue with the next history, which may be readable. The last error is returned at
+                    // the end, so print the earlier error now.
                     if let Some(earlier) = damage.replace(error) {
                         self.loader.note(&format!("{earlier:#}"));
                     }
@@ -86,7 +89,8 @@ impl<'o> Input<'o> {
         }
     }
 
-    /// The error for a file without a readable history. The log may know the cause.
+    /// Builds the error for a file that has no readable history. Includes the cause if the run's log records
+    /// one.
     fn why_no_history(&self, damage: Option<anyhow::Error>) -> anyhow::Error {
         let is_empty = damage.is_none();
         let error = damage.unwrap_or_else(|| anyhow!("{} contains no operations", self.file.display()));
@@ -104,7 +108,7 @@ impl<'o> Input<'o> {
         }
     }
 
-    /// Adds what the other files say about the end of the run.
+    /// Adds a finding if the run's other files show that it was aborted or did not finish.
     fn add_ending(&self, checked: &mut Checked, history: &History) {
         let unfinished = self.maelstrom.as_ref().and_then(MaelstromRun::unfinished);
         match self.log.as_ref().and_then(|(_, log)| log.abort.as_ref()) {
@@ -120,7 +124,8 @@ impl<'o> Input<'o> {
         Ok(Box::new(File::open(&self.file).with_context(|| format!("cannot open {}", self.file.display()))?))
     }
 
-    /// The checks that the run had, unless `-w` names others.
+    /// Returns a judge with the checks of the original run. Returns `None` if the run is unknown, or if `-w`
+    /// names a different workload.
     fn judge_of_run(&self) -> Result<Option<Judge>> {
         if let Some(run) = &self.maelstrom {
             self.loader.note(&format!("this is a Maelstrom run, with {}", run.flags()));
@@ -130,7 +135,7 @@ impl<'o> Input<'o> {
         run.map(|run| self.options.judge_of(run, self.loader)).transpose()
     }
 
-    /// Switches to the workload that a record names, unless `-w` names one.
+    /// If the history names its own workload, switches `judge` to that workload. `-w` takes precedence.
     fn follow_record(&self, recorded: &Recorded, judge: &mut Option<Judge>) -> Result<()> {
         if self.options.workload.is_none()
             && let Some(named) = &recorded.workload
@@ -143,7 +148,8 @@ impl<'o> Input<'o> {
         Ok(())
     }
 
-    /// Adds what the other files of the run know. Fails if they show that operations are missing.
+    /// Completes a history from the run's other files, with the node of each client and Kafka's final polls.
+    /// Fails if those files show that the history lacks operations.
     fn complete(&self, recorded: &mut Recorded, judge: &Judge) -> Result<()> {
         let history = &mut recorded.history;
         self.tested.iter().try_for_each(|run| run.is_whole(history))?;
@@ -172,24 +178,25 @@ impl<'o> Input<'o> {
         }
     }
 
-    /// Whether the check is strict, because the options or the stored run ask for it.
+    /// Whether strict checks apply, because the options request them or the stored run used them.
     pub(super) fn is_strict(&self, judge: &Judge) -> bool {
         self.options.strict || judge.is_strict()
     }
 
-    /// Whether this is a run of `host test`, checked by its own workload. Its verdict must then stay the same.
+    /// Whether the history comes from `host test` and is being checked with the run's own workload. If so,
+    /// the check must reproduce the run's verdict.
     pub fn is_own_run(&self, judge: &Judge) -> bool {
         self.tested.as_ref().is_some_and(|run| run.is_meant_by(Some(&judge.name)))
     }
 
-    /// The results of the run, unless the options ask for another check.
+    /// Returns the run's stored results, unless the options request a different check than the run had.
     fn stored_results(&self, judge: &Judge) -> Option<&StoredResults> {
         let is_own_check =
             judge.has_run() && self.options.consistency_models.is_none() && self.options.options.is_empty();
         self.tested.as_ref().filter(|_| is_own_check)?.results.as_ref()
     }
 
-    /// The verdict of the run, unless this check of its history has another result.
+    /// Returns the run's stored verdict, unless the new result in `checked` disagrees with it.
     pub fn stored_verdict(&self, judge: &Judge, checked: &Checked) -> Option<&StoredVerdict> {
         let stored = self.stored_results(judge).filter(|stored| stored.valid == checked.valid)?;
         let has_new_doubt = self.options.strict
@@ -199,7 +206,7 @@ impl<'o> Input<'o> {
         (!has_new_doubt).then_some(&stored.verdict)
     }
 
-    /// Checks a history as if its order were certain.
+    /// Checks a history, assuming that the file lists the operations in their real order.
     fn check_in_order(&self, recorded: &Recorded, judge: &Judge) -> Checked {
         let mut checked = self.loader.during("judging", || judge.check(&recorded.history));
         checked.warnings.extend(doubts::warnings(recorded, judge, checked.valid));
@@ -214,7 +221,8 @@ impl<'o> Input<'o> {
         let has_check = !judge.forbids_nothing() || is_strict && checked.has_strict_only_check();
         if is_strict {
             let operations = judge.operations();
-            // The results of a strict run already have these findings. They need the whole history.
+            // The strict check of ignored replies needs a complete history. It runs only if the options
+            // request it, because a run that was already strict has these findings in its stored results.
             let is_whole = !recorded.lacks.beginning
                 && !recorded.lacks.pairs
                 && recorded.history.requests().all(|op| operations.contains(&op.f));
@@ -231,7 +239,7 @@ impl<'o> Input<'o> {
     }
 }
 
-/// The history in the folder of a run, of `host test` or of Jepsen or Maelstrom.
+/// Finds the history file in a run directory of `host test`, Jepsen or Maelstrom.
 fn history_in(folder: &Path) -> Result<PathBuf> {
     let names = [store::HISTORY, edn::HISTORY, maelstrom::HISTORY_TEXT, maelstrom::LOG];
     names.iter().find_map(|name| maelstrom::find(folder, name)).with_context(|| {

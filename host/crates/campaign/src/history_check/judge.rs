@@ -1,5 +1,5 @@
-//! Who judges a history: a workload, a checker by its name in Jepsen, Elle or Knossos, or, for a run of `host test`, whoever
-//! judged it then.
+//! Selects the checks for a history: a workload, a standalone checker with its name from Jepsen, Elle or
+//! Knossos, or the checks that the original `host test` run used.
 
 use std::path::Path;
 
@@ -22,29 +22,30 @@ use super::stored::{self, StoredResults};
 use crate::Loader;
 use crate::trial::spec::TestSpec;
 
-/// Who judges a history.
+/// The workload or standalone checker that checks a history.
 pub struct Judge {
     /// The name of the workload or checker.
     pub name: String,
     kind: Kind,
-    /// What else a run of `host test` or Maelstrom is held to.
+    /// The additional checks that apply if the history comes from a run of `host test` or Maelstrom.
     run: Option<Run>,
 }
 
-/// What a run of `host test` was judged by, beside its workload: every operation must succeed once, and what follows.
+/// The checks that a run had in addition to its workload's. Besides these fields, each kind of operation must
+/// succeed at least once.
 struct Run {
     availability: Option<Availability>,
     is_strict: bool,
-    /// What was wrong with nodes, which no history shows.
+    /// The node failures that the run recorded, such as crashes. The history alone does not show them.
     wrong: Vec<Finding>,
-    /// The operations that its server lacked.
+    /// The operations that the run left out because the server under test does not support them.
     left_out: Vec<String>,
 }
 
 enum Kind {
-    /// A workload of the bench.
+    /// A workload of the simulator.
     Workload(Box<dyn Workload>),
-    /// A checker of tests that the bench does not run.
+    /// A standalone checker, for histories of tests that the simulator cannot run itself.
     Checker(&'static Checker, Box<catalog::Options>),
 }
 
@@ -56,7 +57,8 @@ impl Judge {
         }
     }
 
-    /// The operations that it checks, and those of Jepsen's tests that it reads or may safely ignore.
+    /// Returns the operations that this judge checks, plus the operations of Jepsen's tests that it can read
+    /// or safely ignore.
     pub(super) fn understood_operations(&self) -> Vec<&str> {
         let others: &[&str] = match &*self.name {
             "kafka" => &["txn", "debug-topic-partitions"],
@@ -66,17 +68,19 @@ impl Judge {
         [&self.operations(), others].concat()
     }
 
-    /// Whether it is a checker by name, and not a workload with Maelstrom's verdict.
+    /// Whether this judge is a standalone checker. Otherwise it is a workload, which gives the same verdict
+    /// as Maelstrom.
     pub(super) fn is_named_checker(&self) -> bool {
         matches!(self.kind, Kind::Checker(..))
     }
 
-    /// Whether it is a checker that was given only consistency models that transactions cannot violate.
+    /// Whether this judge is a standalone checker whose requested consistency models forbid no transaction
+    /// anomaly.
     pub(super) fn forbids_nothing(&self) -> bool {
         matches!(&self.kind, Kind::Checker(_, options) if options.txn.forbids_nothing())
     }
 
-    /// Whether it also applies the checks of a whole run.
+    /// Whether this judge also applies the original run's checks, such as availability.
     pub(super) fn has_run(&self) -> bool {
         self.run.is_some()
     }
@@ -89,7 +93,7 @@ impl Judge {
         }
     }
 
-    /// How many operations succeeded, by kind and overall.
+    /// Returns the success counts of the operations, and the result of the availability check.
     pub(super) fn success(&self, history: &History) -> (StatsResult, AvailabilityResult) {
         let wanted = self.run.as_ref().and_then(|run| run.availability);
         (self.stats(history), workload::availability_without(history, wanted, &self.left_out()))
@@ -99,7 +103,7 @@ impl Judge {
         self.run.iter().flat_map(|run| &run.left_out).map(String::as_str).collect()
     }
 
-    /// Why a history with the right operations may still say nothing.
+    /// Returns an explanation if there was nothing to check, because no relevant operation succeeded.
     pub(super) fn silence(&self, history: &History) -> Option<String> {
         match self.kind {
             Kind::Checker(checker, _) => {
@@ -117,7 +121,7 @@ impl Judge {
         }
     }
 
-    /// Whether it wants the key of an operation in its value.
+    /// Whether this judge expects each operation's value to include its key, as in `[key, value]`.
     pub(super) fn has_keys(&self) -> bool {
         match &self.kind {
             Kind::Workload(_) => self.name == "lin-kv",
@@ -125,17 +129,19 @@ impl Judge {
         }
     }
 
-    /// Whether it takes all operations for those on one object, and could judge several.
+    /// Whether this judge treats all operations as acting on one object, although `--independent` would let
+    /// it check each key separately.
     pub(super) fn has_one_object(&self) -> bool {
         matches!(&self.kind, Kind::Checker(checker, options) if checker.has_one_object() && !options.is_independent)
     }
 
-    /// Whether the run was held to more than Maelstrom demands.
+    /// Whether the original run used `--strict`.
     pub(super) fn is_strict(&self) -> bool {
         self.run.as_ref().is_some_and(|run| run.is_strict)
     }
 
-    /// Makes a result strict. `replies` is the history, if its ignored replies are to be checked too.
+    /// Applies the strict checks to `checked`. If `replies` holds the history, also checks the replies that
+    /// the workload normally ignores.
     pub(super) fn apply_strict_checks(&self, checked: &mut Checked, replies: Option<&History>) {
         let Kind::Workload(workload) = &self.kind else { return checked.hold_strictly() };
         let check = || replies.map(|history| workload.check_ignored_replies(history)).unwrap_or_default();
@@ -161,19 +167,19 @@ impl Judge {
     }
 }
 
-/// A run of `host test`: what is written of it beside its history.
+/// The metadata and results of a `host test` run, read from the files next to its history.
 pub(super) struct Tested {
     about: About,
     flags: TestSpec,
     wrong: Vec<Finding>,
     left_out: Vec<String>,
-    /// How many operations were completed.
+    /// The number of completed operations, according to `results.json`.
     completed: Option<usize>,
     pub results: Option<StoredResults>,
 }
 
 impl Tested {
-    /// The run that a history is of, if it is of one.
+    /// Reads the run's files next to `history`. Returns `None` if `host test` did not write this history.
     pub fn beside(history: &Path) -> Result<Option<Tested>> {
         let path = history.with_file_name(store::TEST);
         let name = history.file_name().unwrap_or_default().to_string_lossy();
@@ -183,7 +189,7 @@ impl Tested {
         let read = || {
             let about: About = serde_json::from_str(&store::file::read_json(&path)?)?;
             let mut spec: TestSpec = about.flags.parse()?;
-            // An older version wrote no flags.
+            // Older releases did not record the flags, so take the workload from its own field.
             if !spec.is_set("workload") {
                 spec.workload.clone_from(&about.workload);
             }
@@ -203,12 +209,14 @@ impl Tested {
         read().map(Some).with_context(|| format!("cannot read {}", path.display()))
     }
 
-    /// Whether its own judge is wanted: if nobody is named, or by the name that was said then.
+    /// Whether to use the run's own checks. This is so if `-w` is absent, or names the workload that the run
+    /// used.
     pub fn is_meant_by(&self, named: Option<&str>) -> bool {
         named.is_none_or(|name| name == self.flags.workload)
     }
 
-    /// Fails if the history is not all of what was judged then: what is missing may be what was wrong.
+    /// Fails if the history lacks operations that the original run checked, because the missing operations
+    /// may contain the violation.
     pub fn is_whole(&self, history: &History) -> Result<()> {
         let Some(completed) = self.completed else { return Ok(()) };
         store::check_whole(store::HISTORY, "completed operations", completed, history.completed().count())
@@ -219,13 +227,14 @@ impl Tested {
     }
 }
 
-/// What `results.json` says is wrong with nodes: that they died, or broke an assertion or an invariant.
+/// Returns the violations in `results.json` that name a node: crashes, failed assertions and violated
+/// invariants.
 fn wrong_with_nodes(results: &serde_json::Value) -> Vec<Finding> {
     let violations = results["violations"].as_array().into_iter().flatten();
     violations.filter(|violation| violation["nodes"].get(0).is_some()).filter_map(stored::finding).collect()
 }
 
-/// The operations that the warnings of `results.json` name as left out.
+/// Returns the operations that the run left out, according to the warnings in `results.json`.
 fn left_out(results: &serde_json::Value) -> Vec<String> {
     let warnings = results["warnings"].as_array().into_iter().flatten();
     let warnings = warnings.filter(|warning| warning["kind"] == Anomaly::NoSuccess.name());
@@ -233,12 +242,13 @@ fn left_out(results: &serde_json::Value) -> Vec<String> {
 }
 
 impl Options {
-    /// The judge that `-w` names, if it is given.
+    /// Returns the judge that `-w` names, or `None` if `-w` was not passed.
     pub fn named_judge(&self, loader: &dyn Loader) -> Result<Option<Judge>> {
         self.workload.as_deref().map(|name| self.judge(name, loader)).transpose()
     }
 
-    /// Refuses what this checker, or the workload if it is none, would not look at.
+    /// Rejects the options that the checker or workload called `name` would ignore. `checker` is `None` for a
+    /// workload.
     fn require(&self, name: &str, checker: Option<&Checker>) -> Result<()> {
         let flags = &self.checker;
         let transactions = &["closed-predicate", "list-append", "rw-register"][..];
@@ -261,7 +271,8 @@ impl Options {
             ("--negative-balances", flags.negative_balances, &["bank"]),
             ("--initial", !flags.initial.is_null(), registers),
         ];
-        // A component may have the name of a checker.
+        // A workload component may have the same name as a built-in checker, but does not take that checker's
+        // options.
         let is_ours = checker.is_some() || workload::Definition::named(name).is_ok();
         let is_for = |names: &[&str]| is_ours && names.contains(&name);
         let kind = if is_ours { "" } else { "the workload " };
@@ -276,7 +287,7 @@ impl Options {
         Ok(())
     }
 
-    /// The judge of that name.
+    /// Creates the judge for the checker or workload called `name`.
     pub(super) fn judge(&self, name: &str, loader: &dyn Loader) -> Result<Judge> {
         let checker = Checker::named(name);
         self.require(name, checker)?;
@@ -287,7 +298,7 @@ impl Options {
         Ok(Judge { name: name.to_owned(), kind: self.begun(name, plain_options(), loader)?, run: None })
     }
 
-    /// The judge that a run had, with its options.
+    /// Recreates the judge of a `host test` run, with the run's options.
     pub(super) fn judge_of(&self, run: &Tested, loader: &dyn Loader) -> Result<Judge> {
         let Tested { about, flags, wrong, left_out, .. } = run;
         self.require(&about.workload, None)?;
@@ -309,7 +320,7 @@ impl Options {
         })
     }
 
-    /// The checks that Maelstrom applied to a run.
+    /// Creates a judge with the checks that Maelstrom applied to the run.
     pub(super) fn judge_of_maelstrom(&self, run: &MaelstromRun, loader: &dyn Loader) -> Result<Judge> {
         self.require(&run.workload, None)?;
         let mut options = plain_options();
@@ -328,7 +339,8 @@ impl Options {
         })
     }
 
-    /// A workload as a judge. What is said here counts more than `options`.
+    /// Starts the workload called `name`, for use as a judge. The options in `self` override those in
+    /// `options`.
     fn begun(&self, name: &str, mut options: workload::Options, loader: &dyn Loader) -> Result<Kind> {
         if self.independent {
             bail!("--independent does not apply to simulator workloads such as {name}");
@@ -363,7 +375,7 @@ impl Options {
     }
 }
 
-/// The options of a workload that only checks, and generates nothing.
+/// Placeholder options for a workload that only checks a history and generates no operations.
 fn plain_options() -> workload::Options {
     workload::Options {
         nodes: vec!["n1".to_owned()],

@@ -1,7 +1,10 @@
-//! What `jepsen.log` says about a run that Jepsen aborted. Maelstrom aborts if a node does not start, and at the end of
-//! the run if a node has exited. A history shows neither.
+//! Reads from `jepsen.log` why Jepsen aborted a run.
 //!
-//! Only Jepsen's own final entry counts. The log also has the nodes' output, and errors that the run survived.
+//! Maelstrom aborts a run if a node does not start, or if a node has exited by the end of the run. The
+//! history shows neither failure.
+//!
+//! Only Jepsen's final "Test crashed!" entry counts as an abort, because the log also contains the nodes'
+//! output and non-fatal errors.
 
 use std::fs::File;
 use std::io::{BufRead, BufReader};
@@ -13,17 +16,18 @@ use glomers_checker::history::{History, Outline, Process, Value};
 use glomers_checker::input;
 use glomers_protocol::{printable, quote};
 
-/// How many lines of the exception are read. Maelstrom quotes 32 lines from each of a node's output streams.
+/// The maximum number of lines of an exception to read. It leaves room for the 32 lines that Maelstrom quotes
+/// from each of a node's output streams.
 const EXCEPTION_LINES: usize = 200;
 
 /// How many lines of a node's standard error are shown.
 const STDERR_LINES: usize = 32;
 
-/// The exit statuses of a process that SIGINT or SIGKILL ended.
+/// The exit statuses of a process that was ended by SIGINT and by SIGKILL, respectively.
 const INTERRUPTED: i32 = 130;
 const KILLED: i32 = 137;
 
-/// What a log says about the end of its run.
+/// The information in `jepsen.log` about how the run ended.
 #[derive(Default)]
 pub(super) struct RunLog {
     /// Whether a client invoked an operation.
@@ -34,7 +38,7 @@ pub(super) struct RunLog {
 /// Why Jepsen aborted a run.
 pub(super) struct Abort {
     cause: Cause,
-    /// Lines that help to find the bug.
+    /// Lines that help the user to find the cause, such as the node's last error output.
     details: Vec<String>,
 }
 
@@ -43,12 +47,12 @@ enum Cause {
         node: String,
         status: i32,
     },
-    /// Any other exception, by its message.
+    /// Any other exception, with its message.
     Exception(String),
 }
 
 impl RunLog {
-    /// Reads as much of a log as is readable.
+    /// Reads a log up to its end or the first read error. Returns `None` if the file cannot be opened.
     pub fn read(path: &Path) -> Option<RunLog> {
         let file = BufReader::new(input::decoded(input::decompressed(File::open(path).ok()?)));
         let lines = file.split(b'\n').map_while(Result::ok);
@@ -68,7 +72,8 @@ impl RunLog {
                 }
                 ("maelstrom.process", "Error!") if is_warning => {
                     let mut error = without_class(&lines.next().unwrap_or_default()).to_owned();
-                    // The node's own line follows, and must not be read as an entry.
+                    // The next line is the node's malformed output. Consume it here, so that it is not parsed
+                    // as a log entry.
                     if error.ends_with("not well-formed JSON:") {
                         error = format!("{error} {}", lines.next().unwrap_or_default());
                     }
@@ -82,7 +87,8 @@ impl RunLog {
     }
 }
 
-/// A line as the plain log has it. With `--logging-json`, a line is an object that holds the entry and its exception.
+/// Converts a line of the log to the plain-text format. With `--logging-json`, each line is a JSON object
+/// that holds an entry and its stack trace, so it may yield several lines.
 fn plain_lines(line: String) -> Vec<String> {
     let object = line.starts_with("{\"").then(|| Value::from_json(&line).ok()).flatten();
     let field = |name: &str| object.as_ref()?.get(name)?.as_str();
@@ -91,16 +97,17 @@ fn plain_lines(line: String) -> Vec<String> {
     [&*entry].into_iter().chain(field("stack_trace").unwrap_or_default().lines()).map(str::to_owned).collect()
 }
 
-/// The first line of a log entry, in the layout of the file or of the console.
+/// The parsed first line of a log entry. Both Jepsen's file format and its console format are supported.
 struct Entry<'l> {
-    /// The time, the level and the thread.
+    /// The text before the logger name: the time, the log level and the thread.
     prefix: &'l str,
     logger: &'l str,
     message: &'l str,
 }
 
 impl Entry<'_> {
-    /// The first logger in a line is the real one; a later one is part of the message.
+    /// Parses a line. The first logger name in the line identifies the entry, and any later logger name is
+    /// part of the message.
     fn of(line: &str) -> Option<Entry<'_>> {
         let start = ["jepsen.", "maelstrom."].iter().filter_map(|namespace| line.find(namespace)).min()?;
         let (prefix, rest) = line.split_at(start);
@@ -109,7 +116,7 @@ impl Entry<'_> {
     }
 }
 
-/// The message of an exception, without the names of its class and of the classes that wrap it.
+/// Strips the leading Java class names from an exception message, including those of wrapping exceptions.
 fn without_class(mut line: &str) -> &str {
     let is_class = |name: &str| name.contains('.') && !name.contains(char::is_whitespace);
     while let Some((_, message)) = line.split_once(": ").filter(|(name, _)| is_class(name)) {
@@ -125,7 +132,7 @@ fn node_exit(message: &str) -> Option<Cause> {
 }
 
 impl Abort {
-    /// `exception` has the lines that follow the entry.
+    /// Parses the cause of an abort. `exception` holds the lines that follow the "Test crashed!" entry.
     fn of(exception: &[String]) -> Abort {
         let mut lines = exception.iter().map(|line| line.trim_end()).skip_while(|line| line.is_empty());
         let message = lines.next().map_or("the log ends before the reason", without_class);
@@ -148,14 +155,16 @@ impl Abort {
         }
     }
 
-    /// The reason, followed by a line for each detail.
+    /// Returns the reason for the abort, followed by one line for each detail.
     pub fn describe(&self) -> String {
         let details = self.details.iter().map(|line| format!("\n    {line}"));
         printable(&(self.reason() + &details.collect::<String>())).into_owned()
     }
 
-    /// Adds this to the result of a history. A crash makes it invalid. After any other abort, the verdict is at best
-    /// unknown if `may_hide_crash`.
+    /// Adds this abort as a finding to `checked`.
+    ///
+    /// A node crash makes the result invalid, or unknown if Ctrl-C or the nemesis may have caused it. Any
+    /// other abort makes a valid result unknown if `may_hide_crash` is true, and is otherwise only a warning.
     pub fn apply(&self, checked: &mut Checked, history: &History, may_hide_crash: bool) {
         let finding = |kind, text| Finding { details: self.details.clone(), ..Finding::overall(kind, text) };
         let (reason, has_kills) = (self.reason(), history.outlines().any(is_kill));

@@ -1,5 +1,7 @@
-//! The folder of a run of Maelstrom, `store/<workload>/<time>`. Its `jepsen.log` names the workload and the options
-//! that decide the verdict, and its `results.edn` says how many operations there were.
+//! Reads the directory of a Maelstrom run, `store/<workload>/<time>`.
+//!
+//! `jepsen.log` gives the workload and the options that affect the verdict. `results.edn` gives the number of
+//! operations.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -18,7 +20,8 @@ use glomers_simulator::workload::NAMES;
 pub(super) const LOG: &str = "jepsen.log";
 pub(super) const HISTORY_TEXT: &str = "history.txt";
 
-/// The test's options end well within this much of the log.
+/// The number of bytes to read from the start of the log. The test's options are logged well within this
+/// limit.
 const HEADER_BYTES: u64 = 1 << 20;
 
 /// The options that are read from the log.
@@ -34,27 +37,28 @@ const OPTIONS: [&str; 9] = [
     "node-count",
 ];
 
-/// Parsed EDN takes up to this many times the size of its text.
+/// An upper bound on the memory that parsed EDN needs, as a multiple of the size of its text.
 const PARSED_SIZE_FACTOR: usize = 30;
 
-/// What a run's folder says about its history.
+/// The options and results of a Maelstrom run, read from its directory.
 pub(super) struct MaelstromRun {
     pub folder: PathBuf,
     pub workload: String,
-    /// By the names of their flags; empty if there is no log.
+    /// The run's options, keyed by flag name. Empty if the directory has no log.
     pub options: BTreeMap<&'static str, Value>,
-    /// The content of `results.edn`, or `null`.
+    /// The parsed `results.edn`, or `null` if the file is missing or unreadable.
     pub results: Value,
 }
 
 impl MaelstromRun {
-    /// The run that a history belongs to, if Maelstrom wrote it.
+    /// Reads the run's files next to `history`. Returns `None` if Maelstrom did not write this history.
     pub fn beside(history: &Path) -> Option<MaelstromRun> {
         let folder = folder_of(history)?;
         let options = find(&folder, LOG).map(|log| logged_options(&log)).unwrap_or_default();
         let parent = folder.parent().and_then(Path::file_name).and_then(|name| name.to_str());
         let workload = match options.get("workload").and_then(Value::as_str) {
-            // Other tests built on Jepsen have workloads of the same names, but no --bin.
+            // Other Jepsen tests use the same workload names, so also require Maelstrom's `--bin` option or
+            // its directory layout.
             Some(workload) if options.contains_key("bin") || parent == Some(workload) => workload,
             Some(_) => return None,
             None if options.contains_key("bin") => "lin-kv",
@@ -79,7 +83,7 @@ impl MaelstromRun {
         }
     }
 
-    /// Which process talked to which node, if the log says so.
+    /// The mapping from client processes to nodes, if the log records the nodes and the concurrency.
     pub fn contacts(&self) -> Option<Contacts> {
         let nodes = self.options.get("nodes")?.as_list()?.iter().filter_map(Value::as_str).map(str::to_owned);
         let workers = usize::try_from(self.options.get("concurrency")?.as_i64()?).ok()?;
@@ -90,7 +94,7 @@ impl MaelstromRun {
         self.workload.starts_with("txn-")
     }
 
-    /// The flags that decide the verdict, as the user would pass them.
+    /// Formats the run's options that affect the verdict as command-line flags.
     pub fn flags(&self) -> String {
         let models = self.consistency_models().filter(|_| self.has_transactions());
         let availability = self.availability().map(|availability| match availability {
@@ -106,7 +110,7 @@ impl MaelstromRun {
         flags.collect::<Vec<_>>().join(" ")
     }
 
-    /// Fails if the history is not all of what Maelstrom checked.
+    /// Fails if the history does not have as many completed operations as Maelstrom's results count.
     pub fn ensure_whole(&self, history: &History) -> Result<()> {
         let counted = self.results.get("stats").and_then(|stats| stats.get("count")?.as_i64());
         let found = history.completed().count();
@@ -120,7 +124,8 @@ impl MaelstromRun {
         Ok(())
     }
 
-    /// Adds to a result what the folder leaves in doubt. `has_models` says whether the user named consistency models.
+    /// Downgrades the violations of a transactional workload to unknown if its consistency models are
+    /// unknown. This happens if the run has no log, and the user passed no models (`has_models` is false).
     pub fn qualify(&self, checked: &mut Checked, has_models: bool) {
         if self.has_transactions() && self.options.is_empty() && !has_models {
             let why =
@@ -129,7 +134,7 @@ impl MaelstromRun {
         }
     }
 
-    /// A warning if Maelstrom gave no verdict.
+    /// Returns a warning if Maelstrom wrote no results, which means that the run did not finish.
     pub fn unfinished(&self) -> Option<Finding> {
         let text = format!(
             "Maelstrom wrote no {}, so its run did not finish. A node may have crashed, which a history \
@@ -140,14 +145,14 @@ impl MaelstromRun {
     }
 }
 
-/// The folder of a file that has the name of Jepsen's history or log.
+/// Returns the directory that contains `history`, if the file has the name of a Jepsen history or log.
 fn folder_of(history: &Path) -> Option<PathBuf> {
     let name = history.file_name()?.to_string_lossy();
     [edn::HISTORY, HISTORY_TEXT, LOG].iter().find(|known| name.starts_with(*known))?;
     Some(dunce::canonicalize(history).ok()?.parent()?.to_owned())
 }
 
-/// The log of the run that a history belongs to, which may be that file itself.
+/// Returns the path of the run's log. This is `history` itself if the history is read from a log file.
 pub(super) fn log_of(history: &Path) -> Option<PathBuf> {
     if history.file_name()?.to_string_lossy().contains(".log") {
         return history.is_file().then(|| history.to_owned());
@@ -155,14 +160,14 @@ pub(super) fn log_of(history: &Path) -> Option<PathBuf> {
     find(&folder_of(history)?, LOG)
 }
 
-/// A file in a run's folder, plain or compressed.
+/// Finds the file called `name`, or a compressed version of it, in a run's directory.
 pub(super) fn find(folder: &Path, name: &str) -> Option<PathBuf> {
     let files = [store::file::find(&folder.join(name)), folder.join(format!("{name}.gz"))];
     files.into_iter().find(|file| file.is_file())
 }
 
-/// Maelstrom 0.2.3 writes kafka's final polls to `history.edn` without their results. This takes them from the
-/// `history.txt` beside it, if that has the same operations.
+/// Restores the results of Kafka's final polls, which Maelstrom 0.2.3 omits from `history.edn`. The results
+/// come from `history.txt` in the same directory, provided that it lists the same operations.
 pub(super) fn with_final_polls(history: &History, file: &Path) -> Option<History> {
     let lacks_result = |op: &Op| {
         let is_bare = |step: &Value| step.as_list().is_some_and(|step| step.len() == 1);
@@ -177,7 +182,8 @@ pub(super) fn with_final_polls(history: &History, file: &Path) -> Option<History
     if history.len() != text.len() || !pairs().all(is_same) {
         return None;
     }
-    // The final assignments have lost something too: their keys are numbers, while all others are strings.
+    // Restore the `assign` operations too. In `history.edn`, the keys of the final assignments are numbers,
+    // although all other keys are strings.
     let restored = |(op, line): (&Op, &Op)| match lacks_result(op) || op.f == "assign" && op.kind == Kind::Ok
     {
         true => Op { value: line.value.clone(), ..op.clone() },
@@ -192,7 +198,8 @@ fn results(folder: &Path) -> Option<Value> {
     Value::from_edn(&text).ok()
 }
 
-/// The options in a log. Jepsen logs its command line, and then the test as a map with all defaults filled in.
+/// Reads the run's options from its log. Jepsen first logs its command line, and then the test as a map that
+/// includes all defaults.
 fn logged_options(log: &Path) -> BTreeMap<&'static str, Value> {
     let Ok(file) = store::file::open(log) else { return BTreeMap::new() };
     let lines = BufReader::new(input::decoded(file).take(HEADER_BYTES)).split(b'\n').map_while(Result::ok);
@@ -200,7 +207,8 @@ fn logged_options(log: &Path) -> BTreeMap<&'static str, Value> {
     let header = header.join("\n");
     let command = header.split_once("Command line:\n").and_then(|(_, rest)| rest.lines().next());
     let mut options = command.map(command_options).unwrap_or_default();
-    // The map holds objects that are not EDN, so its entries are read one by one. Each begins a line.
+    // The map contains objects that are not valid EDN, so parse each entry separately. Each entry starts on a
+    // new line.
     let test = header.split_once("Running test:\n{:").map_or("", |(_, test)| test);
     let test = test
         .match_indices('\n')
@@ -214,13 +222,15 @@ fn logged_options(log: &Path) -> BTreeMap<&'static str, Value> {
     options
 }
 
-/// A line's text. With `--logging-json`, each line is an object that holds it.
+/// Returns the text of a log line. With `--logging-json`, the line is a JSON object and the text is its
+/// `message` field.
 fn message(line: &str) -> String {
     let object = line.starts_with("{\"").then(|| Value::from_json(line).ok()).flatten();
     object.as_ref().and_then(|object| object.get("message")?.as_str()).unwrap_or(line).to_owned()
 }
 
-/// The options in `lein run test -w echo …`. The last of a repeated flag wins.
+/// Parses the options from a logged command line such as `lein run test -w echo …`. If a flag is repeated,
+/// the last value wins.
 fn command_options(command: &str) -> BTreeMap<&'static str, Value> {
     let mut words = shlex::split(command).unwrap_or_default().into_iter().take_while(|word| word != "--");
     let mut options = BTreeMap::new();

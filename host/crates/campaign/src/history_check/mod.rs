@@ -1,5 +1,5 @@
-//! Checks histories that were recorded earlier, here or by Maelstrom or Jepsen. An [`Input`] finds and checks them, and a
-//! [`Judge`] is the workload or checker that applies.
+//! Checks histories that `host test`, Maelstrom or Jepsen recorded earlier. An [`Input`] finds and checks the
+//! histories, and a [`Judge`] is the workload or checker that it uses.
 
 mod doubts;
 mod input;
@@ -16,37 +16,39 @@ use glomers_checker::history::Value;
 pub use self::input::Input;
 pub use self::judge::Judge;
 
-/// How to check a history. Errors name each field by its flag of `host check`.
+/// The options for checking a history. Error messages refer to each field by the corresponding flag of
+/// `host check`.
 pub struct Options {
-    /// The workload or checker. By default, the file or its run names one.
+    /// The name of the workload or checker. If `None`, the name comes from the history file or from the run's
+    /// other files.
     pub workload: Option<String>,
     /// The options of a workload component.
     pub options: Vec<(String, String)>,
-    /// The models that transactions must satisfy, separated by commas.
+    /// The consistency models that transactions must satisfy, separated by commas.
     pub consistency_models: Option<String>,
     /// Whether each key is checked separately.
     pub independent: bool,
-    /// Whether anomalies that the original checkers accept are violations too.
+    /// Whether to also report anomalies that the original Jepsen and Maelstrom checkers accept.
     pub strict: bool,
-    /// The options that only some checkers read.
+    /// The checker-specific options.
     pub checker: CheckerOptions,
 }
 
-/// The options that only some checkers read. Any other checker rejects them.
+/// Options that apply only to certain checkers. Passing one to any other checker is an error.
 pub struct CheckerOptions {
     /// The anomalies to look for in transactions.
     pub anomalies: Option<AnomalySet>,
-    /// Whether rw-register assumes that writes follow reads in a transaction.
+    /// Whether the `rw-register` checker assumes that writes follow reads within a transaction.
     pub wfr_keys: bool,
-    /// Whether rw-register assumes that each key is sequentially consistent.
+    /// Whether the `rw-register` checker assumes that each key is sequentially consistent.
     pub sequential_keys: bool,
-    /// Whether rw-register assumes that each key is linearizable.
+    /// Whether the `rw-register` checker assumes that each key is linearizable.
     pub linearizable_keys: bool,
-    /// Whether set-full forbids stale reads.
+    /// Whether the `set-full` checker forbids stale reads.
     pub linearizable: bool,
-    /// The sum of all balances in bank.
+    /// The expected sum of all account balances, for the `bank` checker.
     pub total_amount: Option<i64>,
-    /// Whether bank allows negative balances.
+    /// Whether the `bank` checker allows negative balances.
     pub negative_balances: bool,
     /// The initial value of a register.
     pub initial: Value,

@@ -1,4 +1,5 @@
-//! Histories whose indices or times contradict the order of the file, and the findings that depend on that order.
+//! Handles histories whose indices or timestamps contradict the order of the operations in the file. A
+//! violation that depends on that order may be false.
 
 use std::mem;
 
@@ -12,8 +13,10 @@ use super::judge::Judge;
 const WIDENED: &str = "time goes backwards in the file, so each misplaced operation was taken to span both its \
                        position and its time, and operations are numbered in that order";
 
-/// Runs `check`, and keeps only the violations that misplaced records do not explain. If the findings are those of
-/// the [widened](History::widened) history, that replaces the recorded one.
+/// Runs `check`, and keeps only the violations that out-of-order records cannot explain.
+///
+/// If the returned findings come from the [widened](History::widened) history, the widened history replaces
+/// the history in `recorded`.
 pub(super) fn check(recorded: &mut Recorded, judge: &Judge, check: impl Fn(&Recorded) -> Checked) -> Checked {
     let mut checked = check(recorded);
     let is_in_doubt = checked.violations.iter().any(|finding| needs_order(finding, judge));
@@ -25,7 +28,8 @@ pub(super) fn check(recorded: &mut Recorded, judge: &Judge, check: impl Fn(&Reco
         let in_file_order = mem::replace(&mut recorded.history, widened);
         (check(recorded), mem::replace(&mut recorded.history, in_file_order))
     });
-    // Jitter is normal, so it matters only if it explains every violation.
+    // Slightly out-of-order timestamps are normal. Ignore them, unless allowing for them removes every
+    // violation.
     if !is_grave && widened.as_ref().is_none_or(|(checked, _)| checked.valid != Valid::True) {
         return checked;
     }
@@ -50,13 +54,15 @@ fn needs_order(Finding { kind, .. }: &Finding, judge: &Judge) -> bool {
         || matches!(kind, Anomaly::LostWrite | Anomaly::NotConverged) && judge.name == "lin-kv"
 }
 
-/// Jepsen's times may be a little out of order, because each client reads the clock for itself.
+/// Returns the tolerance for out-of-order timestamps: 1% of the history's duration. Jepsen's timestamps can
+/// be slightly out of order, because each client reads the clock separately.
 fn jitter_ns(history: &History) -> u64 {
     let times = || history.client_ops().map(|op| op.time_ns);
     (times().max().unwrap_or_default() - times().min().unwrap_or_default()) / 100
 }
 
-/// A warning about the first place where indices contradict the order of the file, or times by more than `slack_ns`.
+/// Returns a warning about the first operation that is out of order in the file: either its index goes
+/// backwards, or its time goes backwards by more than `slack_ns`.
 fn disorder(history: &History, slack_ns: u64) -> Option<Finding> {
     let index = |op: &Op| history.original_index(op.index).unwrap_or(op.index);
     let mut last_of = FxHashMap::default();

@@ -1,4 +1,4 @@
-//! Turns a history that `host test` did not write into a recording, which a report can draw.
+//! Converts a history from outside `host test` into a recording, from which a report can be generated.
 
 use std::path::Path;
 
@@ -14,8 +14,10 @@ use super::{Input, Judge};
 use crate::trial::spec::shell;
 
 impl Input<'_> {
-    /// Checks every history, and returns the first with the worst verdict. `judge` is the one that `-w` names, and `flags` are
-    /// the options as words of the `host check` command that the report shows.
+    /// Checks every history in the file, and returns a recording of the first history with the worst verdict.
+    ///
+    /// `judge` is the workload or checker that `-w` names. `flags` holds the arguments for the `host check`
+    /// command that the report displays.
     pub fn recording(&self, judge: Option<Judge>, flags: &[String]) -> Result<Recording> {
         let (mut worst, mut count): (Option<(Recorded, Imported)>, usize) = (None, 0);
         self.check_each(judge, |recorded, judge, checked| {
@@ -72,7 +74,7 @@ fn describe(
     }
 }
 
-/// The options of a run that the page lists.
+/// Returns the options of a Maelstrom run that the report displays.
 fn settings_of(run: &MaelstromRun) -> serde_json::Map<String, serde_json::Value> {
     let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
     let given =

@@ -1,5 +1,5 @@
-//! Keeps the verdict of a stored run when its history is checked again. A history lacks some of the run's
-//! evidence, such as its messages, its liveness check and the effects of its faults.
+//! Preserves the verdict of a stored run when its history is checked again. The history alone could give a
+//! different verdict, because it lacks the run's messages, its liveness check and the effects of its faults.
 
 use glomers_checker::checker::verdict::Finding;
 use glomers_checker::checker::{Anomaly, Checked, Valid};
@@ -15,7 +15,8 @@ pub(super) struct StoredResults {
 }
 
 impl StoredResults {
-    /// `results` is the parsed `text`.
+    /// Reads the stored results. `text` is the content of `results.json`, and `results` is the same content
+    /// parsed as JSON.
     pub fn of(text: &str, results: &Value) -> Option<StoredResults> {
         let findings =
             |key: &str| results[key].as_array().into_iter().flatten().filter_map(finding).collect();
@@ -27,7 +28,8 @@ impl StoredResults {
         })
     }
 
-    /// Corrects the result of checking the history alone.
+    /// Corrects `checked`, which is based on the history alone, if the stored run was invalid or its verdict
+    /// was unknown.
     pub fn apply(&self, checked: &mut Checked) {
         let was_left_open = |finding: &Finding| {
             finding.kind == Anomaly::NothingJudged
@@ -45,7 +47,7 @@ impl StoredResults {
     }
 }
 
-/// The kind, the text and the details of a stored finding.
+/// Rebuilds a finding from its JSON in `results.json`. Only the kind, the text and the details are restored.
 pub(super) fn finding(stored: &Value) -> Option<Finding> {
     let kind = Anomaly::ALL.iter().copied().find(|kind| stored["kind"] == kind.name())?;
     let details = stored["details"].as_array().into_iter().flatten().filter_map(Value::as_str);

@@ -1,4 +1,5 @@
-//! Collects the evidence that a hunt needs from its runs besides their findings. Runs finish in any order.
+//! Collects the data other than findings that a hunt needs from its runs, such as reasons to doubt a pass.
+//! Runs may finish in any order.
 
 use glomers_simulator::random::Seed;
 use glomers_simulator::{Test, livelock};
@@ -9,13 +10,14 @@ use crate::verdict::{Verdict, is_limitation};
 
 #[derive(Default)]
 pub(super) struct Evidence {
-    /// The lowest seed that reached a limitation of the simulator, and the reason.
+    /// The lowest seed whose run hit a limitation of the simulator, and a description of the limitation.
     pub limitation: Option<(u64, String)>,
     pub doubts: Doubts,
-    /// The fingerprints of the current batch's failing runs, if their nodes have states to capture.
+    /// The fingerprints of the current batch's failing runs. Only runs whose node states must be captured in
+    /// a rerun are included.
     pub failures: Vec<blake3::Hash>,
     pub calls_services: bool,
-    /// The first error of the campaign's listener, which ends the hunt.
+    /// The first error that the campaign's listener returned. Such an error ends the hunt.
     pub listener_error: Option<anyhow::Error>,
 }
 
@@ -30,19 +32,22 @@ impl Evidence {
     }
 }
 
-/// The unproven runs of a hunt, each as its seed and its doubt. The lowest seed is kept.
+/// Tracks the runs of a hunt that found no violation but are weak evidence of correctness. Each `first` field
+/// holds the lowest such seed in its category, and the reason for the doubt.
 #[derive(Default)]
 pub(super) struct Doubts {
     first: Option<(u64, String)>,
-    /// The first that neither a short load nor heavy faults explain, which a hunt has in many runs.
+    /// The first doubtful run that cannot be explained by a short load or by heavy faults. A hunt produces
+    /// many runs with those two harmless causes.
     first_unexplained: Option<(u64, String)>,
-    /// The first that did not start, or that a message loop or the limit on events has ended.
+    /// The first run whose nodes did not start, or that was ended early by a message loop or the event limit.
     first_unfinished: Option<(u64, String)>,
     has_valid_run: bool,
 }
 
 impl Doubts {
-    /// Faults do not explain a doubt if this share of the operations succeeded.
+    /// If at least this fraction of a run's operations succeeded, faults do not explain why the run is
+    /// doubtful.
     const MIN_AVAILABILITY: f64 = 0.9;
 
     fn add(&mut self, test: &Test, Outcome { run, results, .. }: &Outcome) {
@@ -55,7 +60,7 @@ impl Doubts {
             return keep_lowest(&mut self.first_unfinished, test.seed, reason);
         }
         self.has_valid_run |= Verdict::of(results) == Verdict::Valid;
-        // A seed does not repeat a continuation.
+        // Skip a run that continues another run, because its seed alone would not reproduce it.
         let Some(doubt) = results.doubt.as_ref().filter(|_| test.variation.branches.is_empty()) else {
             return;
         };

@@ -1,4 +1,5 @@
-//! Carries out a line of the shell. Faults and node names go through the debugger's parser.
+//! Parses and executes the commands of `host shell`. Fault commands and node names are parsed by the
+//! debugger's parser.
 
 use std::path::{Path, PathBuf};
 
@@ -44,7 +45,7 @@ The run (saving a source file swaps all nodes, or none)
 
 const MAX_RATE: f64 = 100_000.0;
 
-/// The names of all commands.
+/// The names of all shell commands, taken from the help text.
 pub fn verbs() -> impl Iterator<Item = &'static str> {
     HELP.lines().filter_map(|line| line.strip_prefix("  ")?.split(' ').next())
 }
@@ -65,13 +66,15 @@ impl Session<'_, '_> {
                 self.load(rate.with_context(|| format!("the rate must be a number from 0 to {MAX_RATE}"))?)?;
             }
             ("wait", [_, ..]) => {
-                // A bare number would be seconds here, but is milliseconds after `for`.
+                // Require a unit, except for 0. A bare number would mean seconds here, but milliseconds in a
+                // fault's `for` clause.
                 let time = units::duration_or_zero(rest).ok().filter(|_| rest.parse().unwrap_or(0.0) == 0.0);
                 let time = time.filter(|time| time.as_nanos() <= MAX_TIME_NS.into());
                 let time = time.context("`wait` takes a time with a unit, such as 2s or 500ms, up to 24h")?;
                 self.wait(self.live.now_ns() + time.as_nanos() as u64);
             }
-            // The fault of this name applies only to programs.
+            // `reset` is also the name of a fault. That fault applies only to programs, so the shell can use
+            // the name for this command.
             ("reset", _) => self.reset(shlex::split(rest).context("a quote is not closed")?),
             _ if faults::is_fault(verb, &words) => {
                 let fault = FaultCommand::parse(verb, &words, names, Capabilities::NONE)?;
@@ -130,7 +133,7 @@ fn nodes_or_all(words: &[&str], names: &[String]) -> Result<Vec<usize>> {
     if words.is_empty() { Ok((0..names.len()).collect()) } else { faults::nodes(words, names) }
 }
 
-/// The plugin, the nodes, and whether the swap is forced.
+/// Parses the arguments of `swap`. Returns the plugin, the node indices, and whether `--force` was given.
 pub(super) fn swap_arguments(text: &str, names: &[String]) -> Result<(String, Vec<usize>, bool)> {
     let words = shlex::split(text).context("a quote is not closed")?;
     let (force, words): (Vec<_>, Vec<_>) =
@@ -139,7 +142,8 @@ pub(super) fn swap_arguments(text: &str, names: &[String]) -> Result<(String, Ve
     Ok((expand_home(plugin).display().to_string(), nodes_or_all(nodes, names)?, !force.is_empty()))
 }
 
-/// Parses a JSON object, which may have the quotes of `host call`, or `TYPE KEY=VALUE…`.
+/// Parses the request body of a `call`: either `TYPE KEY=VALUE…`, or a JSON object. The object may be in
+/// single quotes, as it would be for `host call`.
 fn body(text: &str) -> Result<String> {
     let text = text.strip_prefix('\'').and_then(|text| text.strip_suffix('\'')).unwrap_or(text);
     if !text.starts_with(char::is_alphabetic) {
@@ -159,7 +163,8 @@ fn body(text: &str) -> Result<String> {
     typed::body(&format!("{{{}}}", fields.join(","))).map_err(Error::msg)
 }
 
-/// Returns the first value as JSON, and the text after it. A word that is not JSON is a string.
+/// Parses the value at the start of `text`, and returns it as JSON with the remaining text. A word that is
+/// not valid JSON becomes a string.
 fn split_value(text: &str) -> Result<(String, &str)> {
     let value = Deserializer::from_str(text).into_iter::<&RawValue>().next().and_then(Result::ok);
     let parts = value.map(|value| text.split_at(value.get().len()));

@@ -29,9 +29,9 @@ use crate::trial::{Kept, Outcome, builds};
 use crate::verdict::RunResult;
 use crate::{Campaign, Plan, Request, subject};
 
-/// A live run with its verdict.
+/// A finished shell run with its verdict.
 pub struct Conclusion {
-    /// The plan of a test with the same options and duration.
+    /// A plan with the same options and duration as the live run, which is used to check and store the run.
     pub plan: Plan,
     /// The run's outcome and verdict.
     pub result: RunResult,
@@ -46,7 +46,7 @@ impl Conclusion {
         Conclusion { result: RunResult { verdict: plan.criteria.judge(test, &outcome), outcome }, plan }
     }
 
-    /// Stores the run with all of its builds.
+    /// Stores the run, together with every plugin build that was loaded during it.
     pub fn store(self) -> Result<Kept> {
         let Conclusion { plan: Plan { trial, keeping, .. }, result } = self;
         let replay = |folder: &Path| {
@@ -57,7 +57,8 @@ impl Conclusion {
     }
 }
 
-/// Runs the final phases of a live run. Also returns the plan of its replay, without the schedule.
+/// Runs the final phases of a live run. Returns the run and a plan for replaying it. The plan has the run's
+/// options, but an empty schedule.
 pub(super) fn finish(shell: &Shell, plan: &Plan, live: Live<'_>) -> Result<(Plan, Run)> {
     let replay = replay_plan(shell, plan, &text(plan, header(plan, &live), Vec::new())?)?;
     let run = live.finish(&replay.trial.test);
@@ -65,9 +66,11 @@ pub(super) fn finish(shell: &Shell, plan: &Plan, live: Live<'_>) -> Result<(Plan
 }
 
 impl Session<'_, '_> {
-    /// Writes the run so far as a scenario that expects its current result. That needs a replay, because the live
-    /// run goes on. If the nodes have run nothing but `--plugin`, the scenario names that, so that it tests later
-    /// versions too.
+    /// Saves the run so far as a scenario that expects the run's current verdict.
+    ///
+    /// The live run must continue, so the verdict comes from a separate replay. If the nodes have only run
+    /// the current build of `--plugin`, the scenario refers to that plugin instead of a copy of the build, so
+    /// that it also tests later versions.
     pub(super) fn save(&mut self, file: &Path) -> Result<()> {
         ensure!(!file.exists(), "{} already exists; choose another name", file.display());
         let (mut header, entries) = (header(self.plan, &self.live), self.live.schedule());
@@ -110,7 +113,7 @@ fn replay_plan(shell: &Shell, plan: &Plan, scenario: &[u8]) -> Result<Plan> {
 
 fn header(plan: &Plan, live: &Live<'_>) -> Header {
     let (mut spec, builds) = (plan.spec.clone(), builds_of(plan));
-    // The load must end after the last entry, however the seconds are rounded.
+    // Add a margin, so that the load ends after the last schedule entry despite rounding errors.
     spec.time_limit = (live.now_ns() / 1_000_000 + 2) as f64 / 1e3;
     if builds.len() > 1 {
         spec.build = builds.into_iter().map(|build| build.name).collect();

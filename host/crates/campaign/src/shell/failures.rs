@@ -1,4 +1,5 @@
-//! Describes the first failure of each kind. A swap begins a new list, because its version may fail in its own way.
+//! Reports only the first failure of each kind in a shell. A swap resets the list of reported kinds, because
+//! the new version may fail for different reasons.
 
 use std::collections::BTreeSet;
 
@@ -6,19 +7,19 @@ use glomers_protocol::{excerpt, json, quote, without_numbers};
 use glomers_simulator::live::{Failure, Live};
 use glomers_simulator::offence::{Kind, Offence};
 
-/// Texts that begin alike, apart from their numbers, are of one kind.
+/// Two failures are of the same kind if their texts agree in this many leading characters, ignoring numbers.
 const KIND_CHARS: usize = 100;
 
-/// The most kinds that are shown for one version.
+/// The maximum number of failure kinds that are reported for one plugin version.
 const MAX_KINDS: usize = 20;
 
-/// The codes with which correct nodes refuse an operation, such as `precondition-failed`.
+/// The error codes that correct nodes also return, such as 22 (`precondition-failed`).
 const ORDINARY_CODES: [&str; 4] = ["20", "21", "22", "30"];
 
 #[derive(Default)]
 pub(super) struct Failures {
     of_version: BTreeSet<String>,
-    /// The kinds with ordinary codes, which are shown only once in a run.
+    /// The reported kinds that have one of the `ORDINARY_CODES`. A swap does not reset this set.
     of_run: BTreeSet<String>,
 }
 
@@ -27,7 +28,8 @@ impl Failures {
         self.of_version.clear();
     }
 
-    /// Returns a line for each failure of a new kind. A typed request shows its own reply.
+    /// Returns one line for each failure of a new kind. Skips errors and timeouts of requests that the user
+    /// typed, because `call` prints those itself.
     pub fn of_operations(
         &mut self,
         failures: Vec<Failure>,
@@ -49,7 +51,8 @@ impl Failures {
             };
             let is_ordinary = code.is_some_and(|code| ORDINARY_CODES.contains(&code));
             let known = if is_ordinary { &mut self.of_run } else { &mut self.of_version };
-            // The count of an open handler follows its name in parentheses.
+            // Remove the "(N times)" count after the name of an open handler, and the node's name, so that
+            // they do not make the failure a new kind.
             let kind = without_numbers(&problem)
                 .replace(" (# times)", "")
                 .replace(&without_numbers(&nodes[node]), "");
@@ -60,7 +63,8 @@ impl Failures {
         lines
     }
 
-    /// Returns a line for each protocol violation of a new kind. A late reply belongs to a timeout.
+    /// Returns one line for each protocol violation of a new kind. Skips late replies, because they are
+    /// already reported as timeouts.
     pub fn of_protocol(&mut self, offences: Vec<Offence>) -> Vec<String> {
         let offences = offences.into_iter().filter(|it| !matches!(it.kind, Kind::Late | Kind::TooLate));
         let new = offences.filter(|it| is_new(&mut self.of_version, &without_numbers(&it.text)));

@@ -1,4 +1,5 @@
-//! Joins the lines of a JSON body, as in a paste.
+//! Joins input lines into one command when the JSON body of a `call` spans several lines, as pasted JSON
+//! often does.
 
 /// Whether a command is a `call` whose brackets are not closed.
 pub fn has_open_body(command: &str) -> bool {
@@ -16,13 +17,14 @@ pub fn has_open_body(command: &str) -> bool {
     depth > 0 && !is_quoted && command.trim_start().starts_with("call")
 }
 
-/// Whether a line can be the next one of an open body. A command or an empty line ends that body instead.
+/// Whether `line` can continue an unclosed JSON body. A command, a comment or an empty line cannot.
 pub fn continues_body(line: &str) -> bool {
     let first = line.split_whitespace().next();
     first.is_some_and(|word| !word.starts_with('#') && super::verbs().all(|verb| verb != word))
 }
 
-/// Splits a text into commands, of which a `call` can have several lines.
+/// Splits text into commands. Each command is one line, except that the JSON body of a `call` may span
+/// several lines.
 pub fn split_commands(text: &str) -> Vec<String> {
     let mut commands: Vec<String> = Vec::new();
     for line in text.split('\n') {

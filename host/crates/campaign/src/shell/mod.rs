@@ -1,7 +1,9 @@
-//! `host shell`: a simulated cluster that follows typed commands, and swaps to each new build.
+//! `host shell`: a simulated cluster that executes typed commands, and hot-swaps to each new build of the
+//! plugin.
 //!
-//! A session drives a live run of the simulator, on a thread of its own. When it ends, that thread passes the
-//! [`Console`] on, and then finishes, checks and stores its run. So the next session need not wait.
+//! Each session drives one live run of the simulator on its own thread. When the session ends, the thread
+//! first hands the [`Console`] back, and only then finishes, checks and stores the run. The next session can
+//! therefore start at once.
 
 mod command;
 mod conclusion;
@@ -56,16 +58,16 @@ pub const UNSUPPORTED_FLAGS: &[&str] = &[
     "message-loops",
 ];
 
-/// The stack of a session's thread, which is that of a main thread.
+/// The stack size of a session's thread. It equals the usual stack size of a main thread.
 const STACK_BYTES: usize = 8 << 20;
 
 /// An event from outside the cluster.
 pub enum Input {
-    /// A command.
+    /// A command that the user entered.
     Line(String),
-    /// A source file was saved, with this result.
+    /// A source file was saved, and the plugin was rebuilt with this result.
     Built(Result<Version>),
-    /// The project's `host.toml` was saved, and gives this configuration.
+    /// The project's `host.toml` was saved, and was reloaded with this result.
     Configured(Result<Arc<Shell>>),
     /// The user has cancelled the current command.
     Interrupt,
@@ -75,17 +77,20 @@ pub enum Input {
 
 /// The front end of a shell.
 pub trait Console: Send + 'static {
-    /// Whether a person is typing. Virtual time then follows the clock.
+    /// Whether the user types the commands at a terminal. If so, virtual time advances with real time.
     fn is_interactive(&self) -> bool;
 
-    /// The next input. Lines stay queued unless the shell `is_idle`. An interactive console waits for a fraction
-    /// of a second, and any other waits only for a line.
+    /// Returns the next input, if any. Command lines are returned only if `is_idle` is true, and stay queued
+    /// otherwise.
+    ///
+    /// An interactive console waits for a fraction of a second at most. A non-interactive console blocks only
+    /// to wait for the next command line.
     fn input(&mut self, is_idle: bool) -> Option<Input>;
 
-    /// Prints lines of data, which must not be wrapped.
+    /// Prints lines of data as they are, without word wrapping.
     fn print(&mut self, lines: &[String]);
 
-    /// Prints a sentence.
+    /// Prints an informational message for the user.
     fn inform(&mut self, text: &str);
 
     /// Reports a command that has failed.
@@ -94,18 +99,22 @@ pub trait Console: Send + 'static {
     /// Replaces the status line.
     fn show_status(&mut self, status: &str);
 
-    /// Starts to build a plugin. The result is that of [`keep_build`].
+    /// Starts building a plugin in the background. The channel receives the build, as [`keep_build`] returns
+    /// it.
     fn build(&mut self, plugin: &str) -> Receiver<Result<Version>>;
 
     /// Waits for a fraction of a second, and returns whether the user has pressed Ctrl-C. Other input stays queued.
     fn is_cancelled(&mut self) -> bool;
 }
 
-/// Prints the verdict of a run, and stores it. The flag says whether the next run has begun.
+/// A callback that prints the verdict of a run and stores the run. Its `bool` argument is true if the next
+/// run has already begun.
 pub type Concluder = Arc<dyn Fn(Result<Conclusion>, bool) + Send + Sync>;
 
-/// Compiles a component, and copies it into `scratch`, because the next build overwrites the original. The
-/// version's name is the path of the copy, so equal builds have equal names.
+/// Compiles a component, and copies its file into `scratch`, because the next build overwrites the original.
+///
+/// The returned version is named after the copy's path. That path contains the file's hash, so identical
+/// builds have the same name.
 pub fn keep_build(component: &Path, nodes: usize, scratch: &Path) -> Result<Version> {
     let wasm = load::read(component)?;
     let plugin = load::live_plugin(component, &wasm, nodes)?;
@@ -118,7 +127,7 @@ pub fn keep_build(component: &Path, nodes: usize, scratch: &Path) -> Result<Vers
     Ok(Version { name: copy.display().to_string(), plugin })
 }
 
-/// What follows a run.
+/// The user's choice after a run ends: quit, or start again with fresh nodes.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Sequel {
     Quit,
@@ -149,7 +158,8 @@ impl Shell {
             workload::none::NAME.clone_into(&mut spec.workload);
         }
         (spec.shell, spec.start_timers, spec.build) = (true, true, Vec::new());
-        // With few operations, Maelstrom's checks let the order of the final reads decide whether a value is lost.
+        // Enable strict checks by default. A shell run has few operations, and Maelstrom's checks would then
+        // report or miss a lost value depending on the order of the final reads.
         spec.strict.get_or_insert(Strict::Answers);
         spec.protocol_violations.get_or_insert_default();
         let workload = loader.workload(&spec.workload, spec.setup().limits)?;
@@ -157,8 +167,8 @@ impl Shell {
         Ok(Shell { request, workload, nodes, scratch: scratch.to_owned() })
     }
 
-    /// Runs until the user quits. Without a first build, it waits for one. Returns false if the user has cancelled
-    /// the wait for a verdict.
+    /// Runs the shell until the user quits. If `own` holds no initial build, first waits for a successful
+    /// build. Returns false if the user cancels while a run is being checked.
     pub fn run<C: Console>(self, own: Option<Version>, mut console: C, conclude: &Concluder) -> Result<bool> {
         let mut shell = Arc::new(self);
         let Some(latest) = own.clone().or_else(|| Shell::await_fix(&mut shell, None, &mut console)) else {
@@ -192,8 +202,9 @@ impl Shell {
         }
     }
 
-    /// Runs a session whose nodes start with the latest build. Returns its thread, which concludes the run after the
-    /// `previous` one.
+    /// Runs a session on a new thread, with nodes that start on the latest build, and returns when the
+    /// session ends. The returned thread goes on to check the run, and reports the verdict after the
+    /// `previous` thread has finished.
     fn run_cluster<C: Console>(
         mut console: C,
         mut sources: Sources,
@@ -236,7 +247,7 @@ impl Shell {
         }
     }
 
-    /// Waits for a build with which to start the nodes, unless the user quits.
+    /// Waits for a plugin build with which to start the nodes. Returns `None` if the user quits.
     fn await_fix(
         shell: &mut Arc<Shell>,
         latest: Option<&Version>,
@@ -279,14 +290,15 @@ impl Shell {
     }
 }
 
-/// What a session passes on when it ends. Without a sequel, its nodes could not go on.
+/// The values that a session hands back when it ends. The sequel is `None` if the run ended because its nodes
+/// could not continue.
 type Handback<C> = (C, Sources, Option<Sequel>);
 
 fn join(thread: JoinHandle<()>) {
     thread.join().unwrap_or_else(|payload| panic::resume_unwind(payload));
 }
 
-/// Gives a plan the workload and the builds that are already compiled.
+/// A loader that reuses the shell's workload and its already compiled builds.
 struct Loaded<'a> {
     workload: &'a Definition,
     builds: Vec<Version>,

@@ -1,4 +1,5 @@
-//! Prints what happens in a live run: logs, traced messages, failures, crashes, and one line for the swaps of all nodes.
+//! Prints the events of a live run: logs, traced messages, failures and crashes. The swaps of all nodes are
+//! summarized in one line.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,17 +16,18 @@ use crate::debug::telling::{moment, short};
 
 #[derive(Default)]
 pub(super) struct Reporter {
-    /// The nodes whose messages are shown.
+    /// The nodes whose messages the `trace` command prints.
     pub traced: Vec<String>,
     pub window: Window,
     failures: Failures,
-    /// The outcomes that wait for those of the other nodes.
+    /// The outcomes of the nodes' swaps. They are held until all nodes have finished, and then summarized.
     swaps: Vec<Swap>,
-    /// The first warning about one of these swaps that succeeded.
+    /// The first warning that a node logged about a successful swap in `swaps`.
     warning: Option<Line>,
-    /// The nodes of these swaps, by the fields that they have reset.
+    /// Maps each list of state fields that a swap has reset to the nodes that reset those fields.
     resets: BTreeMap<String, Vec<String>>,
-    /// The plugin's warnings since the checks of a swap began. The swap itself repeats them.
+    /// The plugin warnings that were printed since the pre-swap checks began, as node and text. The swap
+    /// itself logs the same warnings again, and this set suppresses the duplicates.
     pub checked_warnings: Option<BTreeSet<(String, String)>>,
 }
 
@@ -59,7 +61,8 @@ impl Reporter {
         }
     }
 
-    /// Keeps an outcome for the summary, and removes the log lines in which its node repeats it.
+    /// Saves a node's swap outcome for the summary, and removes from `logs` the lines in which the host
+    /// reports the same outcome.
     fn hold(&mut self, swap: Swap, logs: &mut Vec<Line>) {
         let (Ok(text) | Err(text)) = &swap.outcome;
         let is_own = |line: &Line| line.origin == Origin::Host && line.node == swap.node;
@@ -73,7 +76,8 @@ impl Reporter {
         self.swaps.push(swap);
     }
 
-    /// Returns the nodes that have refused. If that was in a check, no other node has swapped either.
+    /// Prints a summary of the saved swap outcomes, and returns the nodes that refused. `is_check` means that
+    /// they refused during the pre-swap check, so that no node has swapped.
     pub fn report_swaps(&mut self, console: &mut dyn Console, is_check: bool) -> Vec<String> {
         self.swaps.sort_by_key(|swap| (swap.node.len(), swap.node.clone()));
         let (done, refused): (Vec<_>, Vec<_>) = self.swaps.drain(..).partition(|swap| swap.outcome.is_ok());

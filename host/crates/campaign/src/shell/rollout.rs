@@ -1,4 +1,5 @@
-//! Swaps the nodes of a session. All of them check a build first, so that all swap or none does.
+//! Hot-swaps the nodes of a shell session. Every running node first checks that it can swap to the new build,
+//! so that either all nodes swap or none does.
 
 use std::fs;
 
@@ -14,19 +15,20 @@ use super::session::Session;
 pub(super) struct Rollout {
     pub build: Version,
     nodes: Vec<usize>,
-    /// The number of the build in the schedule.
+    /// The number by which the schedule refers to the build.
     number: usize,
-    /// The nodes whose checks have not passed, and whether each has refused. `None` once the swap has begun.
+    /// The nodes that have not passed the pre-swap check yet, each with whether it has refused. `None` once
+    /// the swap itself has begun.
     unchecked: Option<Vec<(usize, bool)>>,
 }
 
 impl Rollout {
-    /// The state of a cluster whose nodes have started with `build`.
+    /// Returns the initial state, in which all nodes run `build` and no swap is pending.
     pub fn complete(build: Version, nodes: usize) -> Rollout {
         Rollout { build, nodes: (0..nodes).collect(), number: 1, unchecked: None }
     }
 
-    /// Whether no node has been told to swap yet.
+    /// Whether the rollout is still in its pre-swap checks, so that no node has been ordered to swap yet.
     pub fn is_checking(&self) -> bool {
         self.unchecked.is_some()
     }
@@ -48,13 +50,14 @@ impl Session<'_, '_> {
         if self.rollout.is_checking() { self.order(running, SwapMode::Check) } else { self.install(mode) }
     }
 
-    /// Repeats the latest swap, and resets these fields and those that do not fit.
+    /// Repeats the latest swap, and resets the given state fields and all fields that are incompatible with
+    /// the new build.
     pub fn reset(&mut self, fields: Vec<String>) {
         self.swap(self.rollout.build.clone(), self.rollout.nodes.clone(), SwapMode::Reset(fields));
     }
 
-    /// Begins the swap if the checks of all running nodes have passed, and returns whether it has. A node that has
-    /// refused because it was busy can still pass.
+    /// Begins the swap once all running nodes have passed their checks. Returns true if this call began the
+    /// swap. A node that refused because it was busy can still pass later.
     pub fn follow_checks(&mut self, news: &News) -> bool {
         let Some(unchecked) = &mut self.rollout.unchecked else { return false };
         unchecked.retain(|(node, _)| !news.passed_checks.contains(node));
@@ -84,7 +87,8 @@ impl Session<'_, '_> {
         self.live.act(FaultAction::SwapTo(Targets { share: None, nodes }, order));
     }
 
-    /// Prints the outcomes of the nodes, and the ways past a state that does not fit.
+    /// Prints the outcomes of the nodes' swaps. If a node rejected the old state as incompatible, also
+    /// explains how to reset or convert the state.
     pub fn report_swaps(&mut self) {
         let refusing = self.reporter.report_swaps(self.console, self.rollout.is_checking());
         let mut nodes = self.shell.nodes.iter().enumerate().filter(|(_, name)| refusing.contains(name));
@@ -97,7 +101,7 @@ impl Session<'_, '_> {
         }
     }
 
-    /// The nodes that do not run the build of the latest swap.
+    /// The names of the nodes that are not running the build of the latest swap.
     pub fn outdated_nodes(&self) -> Vec<&str> {
         let version = self.rollout.build.plugin.version();
         let nodes = self.shell.nodes.iter().enumerate();

@@ -1,4 +1,4 @@
-//! One run of a shell: acts on the cluster, and lets virtual time pass.
+//! One session of a shell: applies the user's commands to the cluster, and advances virtual time.
 
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
@@ -17,24 +17,25 @@ use super::{Console, Input, Sequel, Shell};
 use crate::Plan;
 use crate::debug::faults::{DEFAULT_DURATION_MS, FaultCommand};
 
-/// The most virtual time between two reads of the input. A cluster that is slower than the clock falls behind it.
+/// The maximum virtual time to simulate between two checks for input. If the simulation is slower than real
+/// time, virtual time falls behind instead of catching up.
 const STEP_NS: u64 = 250_000_000;
 
-/// The most steps that pending swaps get at the end of a run.
+/// The maximum number of steps of `STEP_NS` to wait for pending swaps at the end of a run.
 const FINAL_SWAP_STEPS: usize = 120;
 
-/// How often a script that waits for another thread looks for a signal.
+/// How often a non-interactive session checks for an interrupt while it waits for another thread.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// The most characters of a service's data that `state` prints.
+/// The maximum number of characters of a service's data that the `state` command prints.
 const MAX_STATE_CHARS: usize = 1 << 20;
 
-/// What the next run starts with.
+/// The configuration and the builds with which the next run starts.
 pub(super) struct Sources {
     pub shell: Arc<Shell>,
-    /// The last build that was meant for all nodes.
+    /// The latest build that the user tried to swap all nodes to, or else the initial build.
     pub latest: Version,
-    /// The last build of `--plugin`.
+    /// The latest build of the plugin that `--plugin` names.
     pub own: Option<Version>,
 }
 
@@ -46,7 +47,7 @@ pub(super) struct Session<'s, 't> {
     pub console: &'s mut dyn Console,
     pub reporter: Reporter,
     pub rollout: Rollout,
-    /// The real time up to which virtual time has followed the clock.
+    /// The real time at which virtual time was last advanced.
     clock: Instant,
     pub sequel: Option<Sequel>,
 }
@@ -65,7 +66,8 @@ impl<'s, 't> Session<'s, 't> {
         Session { shell, plan, live, sources, console, reporter, rollout, clock, sequel: None }
     }
 
-    /// Returns the run at the end of its load. It has no sequel if its nodes could not go on.
+    /// Runs the session until it ends. Returns the live run, before its final phases, and the user's choice
+    /// of what follows. That choice is `None` if the nodes could not continue.
     pub fn run(mut self) -> (Live<'t>, Option<Sequel>) {
         self.live.set_rate(if self.plan.spec.is_set("rate") { self.plan.spec.rate } else { 0.0 });
         let (Test { workload, seed, .. }, nodes) = (&self.plan.trial.test, self.shell.nodes.join(", "));
@@ -90,7 +92,7 @@ impl<'s, 't> Session<'s, 't> {
         self.sequel.is_none() && !self.live.is_over()
     }
 
-    /// Whether the last swap has given this build to all nodes, and none has crashed since.
+    /// Whether all nodes run `build` as a result of the latest swap, and no node is crashed or degraded.
     fn is_current(&self, build: &Version) -> bool {
         *build == self.rollout.build && self.outdated_nodes().is_empty() && self.broken_nodes().is_empty()
     }
@@ -163,7 +165,8 @@ impl<'s, 't> Session<'s, 't> {
         self.print_for(node, &state.unwrap_or_else(|| format!("no state: the plugin {why}")));
     }
 
-    /// Prints a service's data. If it has none, says so only if the user has named it.
+    /// Prints a service's data. For an empty service, prints "no data" only if the user asked for that
+    /// service by name.
     pub fn print_service(&mut self, service: &str, is_named: bool) {
         if let Some(state) = self.live.service_state(service).or(is_named.then(|| "no data".to_owned())) {
             self.console.print(&[format!("{service}  {}", excerpt(&state, MAX_STATE_CHARS))]);
@@ -180,7 +183,8 @@ impl<'s, 't> Session<'s, 't> {
         self.reporter.traced = nodes.iter().map(|node| self.shell.nodes[*node].clone()).collect();
     }
 
-    /// Lets time pass until `until_ns`, the end of the current call, or an interrupt.
+    /// Advances virtual time until `until_ns`, until the current `call` completes, or until the user
+    /// interrupts.
     pub fn wait(&mut self, until_ns: u64) {
         loop {
             self.step(until_ns);
@@ -194,7 +198,8 @@ impl<'s, 't> Session<'s, 't> {
         }
     }
 
-    /// Waits for the result of another thread, unless the user interrupts. Time passes only on a terminal.
+    /// Waits for a result from another thread. Returns `None` if the user interrupts. During the wait,
+    /// virtual time advances only in an interactive session.
     pub fn wait_for<T>(&mut self, receiver: &Receiver<T>) -> Option<T> {
         let is_interactive = self.console.is_interactive();
         loop {

@@ -1,4 +1,4 @@
-//! The metrics of the status line.
+//! Computes the metrics in the shell's status line.
 
 use std::collections::VecDeque;
 
@@ -6,7 +6,7 @@ use glomers_simulator::live::Activity;
 
 const WINDOW_S: u64 = 3;
 
-/// The activity of the last seconds, with the time at which each part ended.
+/// The cluster's activity during the last `WINDOW_S` seconds, as samples that each have their end time.
 #[derive(Default)]
 pub(super) struct Window(VecDeque<(u64, Activity)>);
 
@@ -16,7 +16,8 @@ impl Window {
         while self.0.pop_front_if(|(time_ns, _)| now_ns - *time_ns >= WINDOW_S * 1_000_000_000).is_some() {}
     }
 
-    /// The successes, their median latency, and the messages between servers per operation.
+    /// Formats the number of successful operations, their median latency, and the number of messages between
+    /// servers per operation.
     pub fn summary(&self) -> String {
         let parts = || self.0.iter().map(|(_, activity)| activity);
         let operations: usize = parts().map(|part| part.operations).sum();

@@ -13,7 +13,7 @@ use crate::trial::spec::SpecError;
 pub enum SimulationError {
     /// A run was invalid, or a scenario missed a target or did not have its expected result.
     Failed(Box<Failure>),
-    /// No violation was found, but the runs prove nothing, for this reason.
+    /// No violation was found, but the runs are not evidence of correctness. The string gives the reason.
     Inconclusive(String),
     /// The flags could not be parsed.
     Spec(SpecError),
@@ -25,11 +25,12 @@ pub enum SimulationError {
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Failure {
-    /// The anomaly. `None` if a scenario failed without showing one.
+    /// The anomaly that the run shows. `None` if a scenario failed for another reason, such as a missed
+    /// target.
     pub problem: Option<Problem>,
     /// The seed of the run, before shrinking.
     pub seed: u64,
-    /// The anomaly and, if the run was shrunk, the events that lead to it.
+    /// A description of the anomaly. For a shrunk run, it also lists the events that lead to the anomaly.
     pub description: String,
     /// The schedule file that reproduces the failure.
     pub schedule: PathBuf,

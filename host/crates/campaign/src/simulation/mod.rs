@@ -1,6 +1,7 @@
 //! Deterministic simulation testing from a `#[test]`, in the test's own process.
 //!
-//! `guest_sdk::testing::Simulation` has the same shape but runs an installed `host`, so it needs no wasmtime.
+//! `guest_sdk::testing::Simulation` has a similar API, but runs an installed `host` executable, so it does
+//! not depend on wasmtime.
 
 mod error;
 
@@ -54,7 +55,7 @@ pub use self::error::{Failure, SimulationError};
 #[derive(Clone, Debug)]
 #[must_use = "call `seeds`, `hunt` or `scenarios` to run the simulation"]
 pub struct Simulation {
-    /// The error is that of a `[server]` table.
+    /// The code under test, or the error from reading the `[server]` table of a TOML file.
     source: Result<Arc<dyn Source>, String>,
     arguments: Vec<OsString>,
     spec: Result<TestSpec, SpecError>,
@@ -86,7 +87,8 @@ impl Simulation {
         self
     }
 
-    /// Adds the options that are set in `spec`. Workload components and swapped-in plugins are named by path.
+    /// Adds the options that are set in `spec`. In these options, refer to workload components and swapped-in
+    /// plugins by their paths.
     pub fn spec(self, spec: &TestSpec) -> Simulation {
         Simulation { spec: self.spec.and_then(|base| base.overlay(spec)), ..self }
     }
@@ -191,7 +193,8 @@ impl Simulation {
     }
 }
 
-/// The end of a replay command.
+/// Returns the last arguments of a replay command: the flag that selects the subject, and the program's own
+/// arguments.
 fn subject_flags(request: &Request) -> String {
     let (flag, path) = request.source.flag();
     let words: String =
@@ -223,7 +226,8 @@ fn replay(schedule: &Path) -> String {
     format!("host test --schedule {}", quoted(&absolute(schedule)))
 }
 
-/// Cargo runs tests in the package directory, which may differ from where a replay command is pasted.
+/// Makes a path absolute for a replay command. Cargo runs tests in the package directory, but the user may
+/// run the command from another directory.
 fn absolute(path: &Path) -> String {
     std::path::absolute(path).as_deref().unwrap_or(path).display().to_string()
 }

@@ -1,22 +1,26 @@
-//! Decides how many simulated runs hold their nodes' memories at once, so that a run's result does not depend on the runs beside it.
+//! Limits how many simulated nodes exist at once across parallel runs, so that one run cannot change another
+//! run's result by exhausting memory.
 
 use std::sync::{Condvar, Mutex, PoisonError};
 
 use glomers_runtime::sandbox::shortage::Watch;
 
-/// The number of nodes in all parallel runs. Each takes several of the 65,530 mappings that Linux allows a process by default.
+/// The maximum total number of nodes in all parallel runs. Each node needs several memory mappings, and Linux
+/// allows a process 65,530 mappings by default.
 const MAX_NODES: usize = 5_000;
 
-/// The nodes of the runs in progress.
+/// The total number of nodes in the runs in progress.
 static NODES: Mutex<usize> = Mutex::new(0);
 static RUN_ENDED: Condvar = Condvar::new();
 
-/// Held by the run that waits, so that small runs cannot overtake a large one forever.
+/// A run holds this lock while it waits for capacity, so that small runs cannot starve a large run.
 static QUEUE: Mutex<()> = Mutex::new(());
 
-/// Calls `simulate` when there is room for its nodes. If the host runs out of memory, calls it again with no other run in progress.
+/// Waits until `nodes` more nodes fit within `MAX_NODES`, and then calls `simulate`. If the host runs out of
+/// memory, calls `simulate` again with no other run in progress.
 ///
-/// `simulate` must not wait for rayon: its thread would pick up another run, which could wait for this one.
+/// `simulate` must not wait for rayon tasks. Its thread could steal another run, which could then deadlock
+/// waiting for this run's capacity.
 pub(super) fn admit<T>(nodes: usize, mut simulate: impl FnMut() -> T) -> T {
     if nodes < MAX_NODES {
         let (_permit, shortage) = (Permit::wait_for(nodes), Watch::start());

@@ -1,4 +1,5 @@
-//! What a subject can do. Validation and search ask this, and never which kind of subject they have.
+//! The features that a subject supports. Validation and search code test these features, never the subject's
+//! concrete type.
 
 /// The features that a subject supports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -10,28 +11,29 @@ pub struct Capabilities {
     pub node_state: bool,
     /// Nodes can swap their code during a run.
     pub swaps: bool,
-    /// Nodes take `--set` and the other options of the plugin host.
+    /// Nodes accept `--set` and the other plugin-only options.
     pub settings: bool,
-    /// Nodes take `--env`.
+    /// Nodes accept environment variables from `--env`.
     pub environment: bool,
-    /// What carries the messages between nodes.
+    /// The transport that carries messages between nodes.
     pub transport: Transport,
 }
 
-/// What carries the messages between nodes.
+/// The transport that carries messages between nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Transport {
     /// The simulated network, which supports every message fault.
     Simulated,
-    /// Servers that the test starts, and can therefore stop or cut off.
+    /// NATS servers that the test starts itself, and can therefore stop or partition.
     OwnServers,
-    /// Servers that the test must not disturb.
+    /// Existing NATS servers, into which the test must not inject faults.
     ExternalServers,
 }
 
 impl Capabilities {
-    /// Those of an opaque process in real time. Every subject adds its own to these.
+    /// The minimal capabilities, which describe a black-box process in real time. Each kind of subject
+    /// extends them.
     pub const NONE: Capabilities = Capabilities {
         virtual_time: false,
         node_state: false,

@@ -1,5 +1,7 @@
-//! The kinds of code that a test can run. Each kind is one module with a [`Source`], which a front end puts in a request, and the
-//! [`Subject`] that it loads. Other code asks a subject for its [`Capabilities`], and never for its kind.
+//! The kinds of code that a test can run, called subjects.
+//!
+//! Each kind has a module with two types: a [`Source`], which a front end puts in a request, and the
+//! [`Subject`] that the source loads. Other code tests a subject's [`Capabilities`], never its concrete type.
 
 mod admission;
 mod capabilities;
@@ -40,21 +42,25 @@ use crate::{Loader, Request};
 
 /// The code that nodes run, before it is loaded.
 pub trait Source: Debug + Send + Sync + RefUnwindSafe {
-    /// What the subject will be able to do. A request is validated against this before anything is built.
+    /// The capabilities that the loaded subject will have. A request is validated against them before
+    /// anything is built.
     fn capabilities(&self) -> Capabilities;
 
     /// The flag that selects this kind of source, and the name or path that was given.
     fn flag(&self) -> (&'static str, &Path);
 
-    /// The options that the source brings along. The request's own override them, and a replay has those of its schedule instead.
+    /// The default options that the source defines. The request's options override them. A replay ignores
+    /// them, and uses its schedule's options.
     fn defaults(&self) -> Option<&TestSpec> {
         None
     }
 
-    /// Adds the options that a schedule must record. A replay gets the values that are implied where its schedule names none.
+    /// Adds the source-specific options that a schedule must record, such as the version of the process
+    /// model. In a replay, a missing option gets the value that older schedules imply.
     fn complete(&self, _spec: &mut TestSpec, _is_replay: bool) {}
 
-    /// Builds or loads the code for `test`, which `spec` describes. Other versions of the code go into the test.
+    /// Builds or loads the code for `test`, which was built from `spec`. If the spec names other versions of
+    /// the code, they are loaded and stored in `test`.
     fn load(
         &self,
         request: &Request,
@@ -66,13 +72,14 @@ pub trait Source: Debug + Send + Sync + RefUnwindSafe {
 
 /// The code that nodes run, ready to start.
 pub trait Subject: Send + Sync + 'static {
-    /// What it can do in a run.
+    /// The features that this subject supports.
     fn capabilities(&self) -> Capabilities;
 
-    /// The nodes of a test, none of them started.
+    /// Creates the cluster for `test`. Its nodes are not started yet.
     fn cluster<'a>(&'a self, test: &'a Test) -> Box<dyn Cluster + 'a>;
 
-    /// How the runs of `spec` are stored, with what a replay needs to find this subject again.
+    /// Returns the settings for storing runs of `spec`. They include the names that a replay needs to find
+    /// this subject again.
     fn keeping(&self, request: &Request, spec: &TestSpec) -> Keeping;
 
     /// The name and hash of the code, if it runs in the simulator.
@@ -80,34 +87,36 @@ pub trait Subject: Send + Sync + 'static {
         None
     }
 
-    /// A hash of all the code that nodes run, if that and the options of a test determine each run.
+    /// A hash of all the code that the nodes run. `None` unless this code and the test's options fully
+    /// determine each run.
     fn fingerprint(&self) -> Option<String> {
         None
     }
 
-    /// A sentence with the command that runs the same test on native processes, if there is one.
+    /// A sentence for the user with the command that runs the same test on native processes. `None` if the
+    /// subject cannot run natively.
     fn native_advice(&self) -> Option<&str> {
         None
     }
 
-    /// The error for a test that reads node state, if the nodes expose none.
+    /// The error message for a test that needs node state when the nodes do not expose any.
     fn why_no_state(&self) -> String {
         "--inspect, invariants and workloads that watch node state need a plugin, or a program that sends its \
          state to `operator` in a `declare` message after `init`"
             .to_owned()
     }
 
-    /// The other versions of the code that nodes may run in `test`, each as a subject of its own.
+    /// The other versions of the code that nodes may run in `test`, each as a separate subject.
     fn other_versions(&self, _test: &Test) -> Vec<Arc<dyn Subject>> {
         Vec::new()
     }
 
-    /// Whether its nodes expose their state.
+    /// Whether the subject's nodes expose their state.
     fn can_inspect(&self) -> bool {
         false
     }
 
-    /// How much node state a failing run records by default.
+    /// The default limit on the amount of node state that is recorded for a failing run.
     fn state_allowance(&self) -> Allowance {
         Allowance::COMPILED
     }
@@ -122,45 +131,50 @@ pub trait Subject: Send + Sync + 'static {
         false
     }
 
-    /// The factor by which a search or a shrink gets more time than usual, because its runs are expensive.
+    /// The factor by which the default time limits for hunting and shrinking are multiplied. It is above 1
+    /// for a subject whose runs are slow.
     fn time_factor(&self) -> u32 {
         1
     }
 
-    /// The number of operations from which a run takes long enough to delay a hunt. A run of rounds has about 50. Smaller runs under
-    /// steady load are not postponed, so that a short hunt still has some.
+    /// The number of operations at which a run is slow enough for a hunt to postpone it. `None` if no run is
+    /// postponed.
+    ///
+    /// For comparison, a run with the `rounds` strategy has about 50 operations. Steady-load runs below the
+    /// threshold are not postponed, so that even a short hunt includes some of them.
     fn expensive_operations(&self) -> Option<u64> {
         None
     }
 
-    /// What optimizes its code, if that starts on the baseline tier.
+    /// The optimizer that recompiles the subject's code, if that code starts on the baseline compiler tier.
     fn optimizer(&self) -> Option<&Optimizer> {
         None
     }
 
-    /// Whether nodes store data that is meant to survive a crash, as a run of `test` shows.
+    /// Runs `test` to detect whether the nodes store data that is meant to survive a crash.
     fn uses_disk(&self, _test: &Test) -> bool {
         false
     }
 
-    /// The same code, built with probes that measure its coverage in runs of `test`.
+    /// Builds the same code with coverage probes, for runs of `test`. Returns the new subject and its probes.
     fn instrumented(&self, _test: &Test, _loader: &dyn Loader) -> Result<(Arc<dyn Subject>, Probes)> {
         bail!("it needs virtual time: --program, or --plugin without --real-time")
     }
 }
 
 impl dyn Subject {
-    /// While the result lives, prevents optimizations that the runs of the `remaining` time cannot repay.
+    /// Tells the optimizer that only `remaining` time is left, so that it skips optimizations that would cost
+    /// more time than they save. The limit applies until the returned guard is dropped.
     pub(crate) fn limit_optimization(&self, remaining: Duration) -> Option<TimeLimit<'_>> {
         self.optimizer().map(|optimizer| optimizer.limit(remaining))
     }
 
-    /// Whether the same decisions always give the same run.
+    /// Whether the same seed or schedule always produces the same run.
     pub fn is_deterministic(&self) -> bool {
         self.capabilities().virtual_time
     }
 
-    /// Runs a test, whose options suit its workload, and checks it.
+    /// Runs `test` and checks the run. The workload must support the options of `test`.
     pub fn run(&self, test: &Test, progress: &mut dyn FnMut(Progress)) -> Outcome {
         let began = Instant::now();
         let mut simulate = || {
@@ -169,7 +183,8 @@ impl dyn Subject {
                 measure_refusals(test, |plain| Some(self.simulate(plain, &mut |_| {}).ok()?.1));
             }
             let (workload, mut run) = self.simulate(test, progress)?;
-            // The run has continued without an instance of the workload, such as that of the liveness probes.
+            // If memory ran out, the run may have continued without one of its workload instances, such as
+            // the instance for liveness probes. Mark the run as aborted.
             if let Some(reason) = shortage.refusal().filter(|_| run.aborted.is_none()) {
                 let failure = Failure::Workload { reason };
                 run.aborted = Some(Aborted { node: String::new(), time_ns: 0, failure, details: Vec::new() });
@@ -186,7 +201,8 @@ impl dyn Subject {
         Outcome { run, results, wall: began.elapsed() }
     }
 
-    /// Notes in a run whose nodes did not start whether they start with another seed.
+    /// If the nodes of `run` failed to start, tries other seeds, and records in `run` whether the nodes start
+    /// with one of them.
     pub(crate) fn retry_failed_start(&self, test: &Test, run: &mut Run) {
         if self.is_deterministic() {
             failed_start::try_other_seeds(test, run, |other| {
@@ -195,7 +211,7 @@ impl dyn Subject {
         }
     }
 
-    /// Runs a test without checking it, unless its workload cannot begin.
+    /// Runs a test without checking the run. Fails if the workload cannot start.
     fn simulate(
         &self,
         test: &Test,
@@ -217,7 +233,8 @@ impl dyn Subject {
     }
 }
 
-/// Checks a run. If a limitation of the simulator may explain its failure, it has no verdict.
+/// Checks a run. If the run failed and a limitation of the simulator may be the cause, the run gets no
+/// verdict.
 pub(crate) fn check(test: &Test, workload: &dyn Workload, run: &mut Run) -> Results {
     let results = Results::of(test, workload, run);
     let is_excused = (results.valid == Valid::False || run.aborted.is_some()) && run.excuse_failure();

@@ -1,5 +1,8 @@
-//! Optimizes a subject's code before a run, or during one that turns out to be long. An instance cannot change its tier, so such a
-//! run starts again. It is deterministic, and gives the same result.
+//! Recompiles a subject's code with the optimizing compiler, either before a run or during a run that turns
+//! out to be long.
+//!
+//! A running instance cannot switch to the optimized code, so the run then restarts. Runs are deterministic,
+//! so the restart does not change the result.
 
 use std::mem;
 use std::sync::{Mutex, PoisonError};
@@ -10,10 +13,11 @@ use glomers_runtime::guest::{Plugin, draft};
 use glomers_runtime::sandbox::upgrade::{SAVED_SHARE, Upgrade, thread_time};
 use glomers_simulator::{Progress, Test};
 
-/// A forecast needs a sample of this much load, or of a tenth of a shorter load.
+/// The virtual time of load to observe before forecasting a run's CPU time. If a tenth of the load is
+/// shorter, that tenth is enough.
 const SAMPLE_NS: u64 = 1_000_000_000;
 
-/// Forecasts are this much CPU time apart.
+/// The minimum CPU time between two forecasts.
 const FORECAST_INTERVAL: Duration = Duration::from_millis(100);
 
 /// A program or a plugin.
@@ -31,15 +35,15 @@ impl Code {
     }
 }
 
-/// The programs or plugins of a subject.
+/// Decides when to recompile a subject's programs or plugins with the optimizing compiler.
 pub struct Optimizer {
-    /// The first is the one that a long run optimizes.
+    /// The programs or plugins. Only the first is optimized in the middle of a long run.
     code: Vec<Code>,
-    /// When the runs will end, if that is known.
+    /// The time by which all runs must end, if there is a limit.
     end: Mutex<Option<Instant>>,
 }
 
-/// Restores the previous end of the runs when it is dropped.
+/// A guard that restores the optimizer's previous time limit when it is dropped.
 pub(crate) struct TimeLimit<'o> {
     optimizer: &'o Optimizer,
     previous: Option<Instant>,
@@ -51,7 +55,8 @@ impl Optimizer {
         Optimizer { code, end: Mutex::default() }
     }
 
-    /// `None` if all the plugins are optimized.
+    /// Creates an optimizer for the plugins that still run baseline code. Returns `None` if all are already
+    /// optimized.
     pub(super) fn of_plugins<'a>(plugins: impl Iterator<Item = &'a Plugin>) -> Option<Optimizer> {
         let code = plugins.cloned().map(Code::Plugin);
         let code: Vec<_> = code.filter(|code| code.pending_upgrade().is_some()).collect();
@@ -66,7 +71,8 @@ impl Optimizer {
         mem::replace(&mut self.end.lock().unwrap_or_else(PoisonError::into_inner), end)
     }
 
-    /// The most CPU time that the further runs can take.
+    /// The maximum CPU time left for further runs: the remaining real time, multiplied by the number of
+    /// threads.
     fn available(&self) -> Duration {
         let end = *self.end.lock().unwrap_or_else(PoisonError::into_inner);
         let remaining = end.map_or(Duration::MAX, |end| end.saturating_duration_since(Instant::now()));
@@ -77,13 +83,16 @@ impl Optimizer {
         self.code.iter().filter_map(Code::pending_upgrade).collect()
     }
 
-    /// Counts a run towards the upgrade of each plugin. A cluster of programs divides its time between them itself.
+    /// Adds a run's CPU time to each unoptimized plugin's total, which decides when optimizing pays off.
+    /// Programs are skipped, because their cluster records their times itself.
     fn record(&self, time: Duration) {
         let plugins = self.code.iter().filter(|code| matches!(code, Code::Plugin(_)));
         plugins.filter_map(Code::pending_upgrade).for_each(|upgrade| upgrade.record(time));
     }
 
-    /// Calls `attempt` until a run of `test` needs no further optimization. Its argument says whether the run should continue.
+    /// Runs `test` by calling `attempt`. If optimization becomes worthwhile during the run, optimizes the
+    /// code and calls `attempt` again. `attempt` receives a progress callback, which returns false when the
+    /// run should stop.
     pub(super) fn run<T>(
         &self,
         test: &Test,
@@ -122,11 +131,13 @@ impl Drop for TimeLimit<'_> {
     }
 }
 
-/// Extrapolates the CPU time of a run's load. Durations are readings of the thread's CPU clock.
+/// Estimates the CPU time that the rest of a run's load will take. All `Duration` fields are readings of the
+/// thread's CPU clock.
 struct Forecast {
     load_ns: u64,
     began: Duration,
-    /// The first reading during the load, with its virtual time. The start of the nodes says nothing about the load.
+    /// The virtual time and the CPU clock at the first reading during the load. Earlier readings are ignored,
+    /// because the cost of starting the nodes does not predict the cost of the load.
     first: Option<(u64, Duration)>,
     latest: Duration,
 }
@@ -136,7 +147,8 @@ impl Forecast {
         Forecast { load_ns, began: now, first: None, latest: now }
     }
 
-    /// The CPU time of the rest of the load, if optimized code would finish sooner even though it has to start again.
+    /// Returns the estimated CPU time of the remaining load, but only if restarting the run on optimized code
+    /// would finish sooner than continuing.
     fn long_rest(&mut self, time_ns: u64, now: Duration) -> Option<Duration> {
         let rest_ns = self.load_ns.checked_sub(time_ns).filter(|_| time_ns > 0)?;
         let (first_ns, first) = *self.first.get_or_insert((time_ns, now));
@@ -155,7 +167,8 @@ impl Forecast {
 mod tests {
     use super::*;
 
-    /// The forecasts of a 20-second load, with a reading of the CPU clock in each second.
+    /// Simulates a 20-second load whose CPU clock is `cpu_seconds`. Returns each second at which a restart is
+    /// advised, with the estimated remaining CPU seconds.
     fn forecasts(cpu_seconds: impl Fn(u64) -> u64) -> Vec<(u64, u64)> {
         let mut forecast = Forecast::new(20 * SAMPLE_NS, Duration::ZERO);
         let rest = |second| {
@@ -172,8 +185,8 @@ mod tests {
         assert_eq!(forecasts(|second| second.saturating_sub(15)), [], "only the end is costly");
     }
 
-    /// Makes a run whose first three seconds are costly, after runs that took `earlier`. Returns for each attempt whether its
-    /// code was optimized.
+    /// Simulates a run whose first three seconds are CPU-heavy, after previous runs that took `earlier` in
+    /// total. Returns for each attempt whether it ran optimized code.
     #[cfg(target_arch = "x86_64")]
     fn attempts(earlier: Duration, remaining: Duration) -> Vec<bool> {
         use glomers_runtime::sandbox::Cache;

@@ -1,4 +1,4 @@
-//! A plugin in the simulator.
+//! The subject for a plugin that runs in the simulator.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -31,17 +31,17 @@ pub struct PluginSource(pub String);
 /// A compiled plugin.
 #[derive(Clone)]
 pub struct PluginSubject {
-    /// Its name and hash.
+    /// The plugin's name and hash.
     pub name: PluginName,
-    /// What nodes run.
+    /// The compiled plugin that the nodes run.
     pub plugin: Plugin,
     /// The plugin that a swap installs.
     pub successor: Option<Plugin>,
-    /// How nodes are set up.
+    /// The limits, timeouts and settings of each node.
     pub setup: Setup,
-    /// The rules of its swaps.
+    /// The version of the swap rules that the nodes follow.
     pub swap_model: SwapModel,
-    /// Present if a version starts on baseline code.
+    /// The optimizer, if any version of the plugin starts on unoptimized baseline code.
     pub optimizer: Option<Arc<Optimizer>>,
 }
 
@@ -83,7 +83,7 @@ impl Source for PluginSource {
 }
 
 impl PluginSubject {
-    /// The versions besides the plugin itself that nodes may run in `test`.
+    /// The plugin versions other than the main plugin that nodes may run in `test`.
     fn other_plugins<'a>(&'a self, test: &'a Test) -> impl Iterator<Item = &'a Plugin> {
         let versions = &test.variation.versions;
         let others = versions.initial.iter().map(|(_, version)| version).chain(&versions.upgrade);
@@ -98,7 +98,7 @@ impl PluginSubject {
     }
 }
 
-/// Whether a plugin is given by a name, which a loader looks up, and not by a path.
+/// Whether `plugin` is a bare name for the loader to look up, rather than a path.
 pub fn is_bare_name(plugin: &str) -> bool {
     !plugin.contains(std::path::is_separator) && Path::new(plugin).extension().is_none()
 }

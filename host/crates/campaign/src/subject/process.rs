@@ -1,4 +1,4 @@
-//! Native processes in real time.
+//! The subject for nodes that run as native processes, in real time.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -14,21 +14,21 @@ use crate::trial::scenario::PluginName;
 use crate::trial::spec::TestSpec;
 use crate::{Loader, Request};
 
-/// What the process of each node runs.
+/// The code that each node's process runs.
 #[derive(Debug)]
 pub enum ProcessSource {
     /// A native executable.
     Executable(PathBuf),
-    /// The host, with this plugin.
+    /// The `host` executable, running the named plugin over the given transport.
     Plugin(String, Transport),
 }
 
-/// The command that starts a node.
+/// A subject whose nodes are native processes, which `program` starts.
 pub(crate) struct ProcessSubject {
     pub program: Program,
-    /// The plugin, if the command runs one.
+    /// The name of the plugin, if the processes run a plugin.
     pub plugin: Option<PluginName>,
-    /// Present if the test swaps that plugin.
+    /// The plugin files for hot swaps, if the test swaps the plugin.
     pub swaps: Option<SwapFiles>,
 }
 
@@ -67,7 +67,8 @@ impl Source for ProcessSource {
 }
 
 impl Subject for ProcessSubject {
-    /// The command already contains the settings and the transport.
+    /// Reports no capabilities, even for a plugin, because the settings and the transport are already part of
+    /// the node's command line.
     fn capabilities(&self) -> Capabilities {
         Capabilities::NONE
     }

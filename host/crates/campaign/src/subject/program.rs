@@ -1,4 +1,5 @@
-//! A stdio program in the simulator, and the advice for one that cannot be simulated.
+//! The subject for a stdio program that runs in the simulator. This module also suggests a native test for a
+//! program that cannot be simulated.
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -31,10 +32,12 @@ use crate::{Loader, Request};
 pub(super) const CAPABILITIES: Capabilities =
     Capabilities { virtual_time: true, environment: true, ..Capabilities::NONE };
 
-/// The default of `--max-memory` for programs. Their runtimes and thread stacks need more than plugins do.
+/// The default of `--max-memory` for programs. It is higher than for plugins, because a program's language
+/// runtime and thread stacks need more memory.
 pub const DEFAULT_MEMORY: usize = 1 << 30;
 
-/// A server takes a minute to optimize, and a second or more for each run.
+/// The factor by which servers get longer default time limits. A server takes a minute to optimize, and a
+/// second or more for each run.
 const SERVER_TIME_FACTOR: u32 = 5;
 
 /// The source code of a program, or a WASI command.
@@ -43,11 +46,11 @@ pub struct ProgramSource(pub PathBuf);
 
 /// A program that is compiled to WebAssembly.
 pub struct ProgramSubject {
-    /// Its path, and the hash of its code.
+    /// The program's path and the hash of its code.
     pub name: PluginName,
-    /// What nodes run.
+    /// The compiled program that the nodes run.
     pub program: SimulatedProgram,
-    /// Its client program and files, if the program is a server.
+    /// The server's client program and files, if the program is a server.
     pub server: Option<Server>,
     /// How a server's nodes start.
     pub setup: ServerSetup,
@@ -55,7 +58,7 @@ pub struct ProgramSubject {
 }
 
 impl ProgramSubject {
-    /// A program that speaks Maelstrom's protocol itself.
+    /// Creates the subject for a program that speaks Maelstrom's protocol directly, without a client program.
     pub fn new(name: PluginName, program: SimulatedProgram) -> ProgramSubject {
         let optimizer = Optimizer::new(&program.executable, None);
         ProgramSubject { name, program, server: None, setup: ServerSetup::default(), optimizer }
@@ -66,7 +69,8 @@ impl ProgramSubject {
     }
 }
 
-/// What `--program` means with this path: a program, or a TOML file that describes a server.
+/// Returns the source for `--program PATH`. The path names either a program, or a TOML file that describes a
+/// server.
 pub fn source_of(path: PathBuf) -> Result<Arc<dyn Source>> {
     if path.extension().is_none_or(|extension| extension != "toml") || path.ends_with("Cargo.toml") {
         return Ok(Arc::new(ProgramSource(path)));
@@ -109,7 +113,7 @@ impl Source for ProgramSource {
     }
 }
 
-/// How a test starts a program with these arguments.
+/// Returns the arguments, environment and resource limits with which a test starts a simulated program.
 pub(super) fn process_options(spec: &TestSpec, arguments: &[OsString]) -> Options {
     let setup = spec.setup();
     let mut options = Options {
@@ -167,7 +171,8 @@ impl Subject for ProgramSubject {
     }
 
     fn expensive_operations(&self) -> Option<u64> {
-        // A server's operation passes through two programs, and often opens a connection.
+        // A server has a lower threshold, because each operation passes through both the client program and
+        // the server, and often opens a connection.
         Some(if self.server.is_some() { 350 } else { 1_000 })
     }
 
@@ -193,7 +198,8 @@ impl Subject for ProgramSubject {
     }
 }
 
-/// Adds `advice` to a build error, if the simulator is the obstacle.
+/// If a build error means that the simulator does not support the program, appends the text from `advice`.
+/// Other errors are returned unchanged.
 pub fn explain_unsupported(
     error: anyhow::Error,
     path: &Path,
@@ -207,13 +213,14 @@ pub fn explain_unsupported(
     }
 }
 
-/// The command line that a simulated program sees. It does not depend on where the source is.
+/// Returns the command line that a simulated program sees. The first word is always `program`, so that a run
+/// does not depend on the source's path.
 pub fn command_line(arguments: &[OsString]) -> Vec<String> {
     let arguments = arguments.iter().map(|word| word.to_string_lossy().into_owned());
     ["program".to_owned()].into_iter().chain(arguments).collect()
 }
 
-/// The sentence with the command that runs the same test on native processes.
+/// Returns a sentence for the user with the command that runs the same test on native processes.
 fn native_test(native: &Native, spec: &TestSpec, arguments: &[OsString]) -> String {
     let variables = spec.env.iter().map(|(name, value)| format!("{name}={} ", quoted(value)));
     let flags = for_processes(spec).to_string();

@@ -1,4 +1,4 @@
-//! A server with its client program, as the `[server]` table of a TOML file describes them.
+//! The subject for a server and its client program, which the `[server]` table of a TOML file describes.
 
 mod client;
 
@@ -26,13 +26,14 @@ use crate::trial::scenario::PluginName;
 use crate::trial::spec::{TestSpec, toml_file};
 use crate::{Loader, Request};
 
-/// The most bytes in a file that a server is given.
+/// The maximum size of a file that is copied onto a server's nodes.
 const MAX_FILE_BYTES: u64 = 16 << 20;
 
-/// What a run without a verdict advises. `--bin` cannot test a server.
+/// The advice to show when a server's run has no verdict. It points to the manual, because `--bin` cannot
+/// test a server natively.
 const FALLBACK: &str = "See the limits in the manual's chapter on servers";
 
-/// The `[server]` table. Paths are relative to its file.
+/// The `[server]` table. Its paths are relative to the TOML file.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ServerTable {
@@ -43,7 +44,7 @@ pub struct ServerTable {
     args: Vec<String>,
     #[serde(default)]
     env: BTreeMap<String, String>,
-    /// For each path on a node, the file that it is a copy of.
+    /// Maps each path on a node to the local file that is copied there.
     #[serde(default)]
     files: BTreeMap<String, PathBuf>,
     /// Flags of `host test`, which the command line can override.
@@ -53,7 +54,7 @@ pub struct ServerTable {
     start: Option<Start>,
 }
 
-/// What differs on the first node.
+/// The `[server.first]` table: arguments, environment variables and files that apply only to the first node.
 #[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct FirstTable {
@@ -78,7 +79,7 @@ enum Client {
     BuiltIn(Box<ClientTable>),
 }
 
-// An untagged enum would hide which key is wrong.
+// Implemented by hand, because the error of a serde untagged enum would not name the invalid key.
 impl<'de> Deserialize<'de> for Client {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Client, D::Error> {
         deserializer.deserialize_any(ClientVisitor)
@@ -110,7 +111,8 @@ impl ServerTable {
             (Some(Start::InTurn), _) => Startup::InTurn,
             (None, Client::BuiltIn(client)) if client.join.is_some() => Startup::InTurn,
             _ if self.first.is_some() => Startup::InTurn,
-            // Such a table may have stored schedules from a release that restarted no server.
+            // Under older process models, the host did not restart a server that exited during startup. Keep
+            // that behaviour, so that stored schedules replay as recorded.
             (None, Client::Program(_)) if !properties(model).supervises_servers => Startup::Unsupervised,
             _ => Startup::Together,
         }
@@ -122,7 +124,8 @@ pub fn is_package_path(package: &str) -> bool {
     package.starts_with(['.', '/'])
 }
 
-/// Resolves a path in the table of `file`. Builds are reused by this spelling.
+/// Resolves `path` relative to the directory of the TOML `file`. The result is normalized, because builds are
+/// reused only if their paths are spelled identically.
 pub fn beside(file: &Path, path: impl AsRef<Path>) -> PathBuf {
     let path: PathBuf = file.with_file_name(path.as_ref()).components().collect();
     if path.as_os_str().is_empty() { ".".into() } else { path }
@@ -134,7 +137,7 @@ pub struct ServerSource {
     file: PathBuf,
     table: ServerTable,
     defaults: TestSpec,
-    /// The arguments of the built-in client. There are none for a client program.
+    /// The arguments for the built-in client. Empty if the user supplies a client program.
     client_arguments: Vec<String>,
 }
 
@@ -162,13 +165,15 @@ impl ServerSource {
         if let Client::BuiltIn(client) = &table.client {
             client_arguments =
                 client.arguments().with_context(|| format!("{}, [server.client]", file.display()))?;
-            // Maelstrom's checker would accept a missing key after an acknowledged write.
+            // Enable strict checks by default, because Maelstrom's checker would accept a missing key after
+            // an acknowledged write.
             defaults = "--strict=answers".parse::<TestSpec>()?.overlay(&defaults)?;
         }
         Ok(Some(ServerSource { file: file.to_owned(), table, defaults, client_arguments }))
     }
 
-    /// Rejects a path that leads to something other than Go, before a toolchain gives advice for Maelstrom programs.
+    /// Rejects a `package` path that is not Go source code. Otherwise another language's toolchain would fail
+    /// with advice that applies only to Maelstrom programs.
     fn check_language(&self) -> Result<()> {
         let path = self.beside(&self.table.package);
         let is_go = |file: &Path| {
@@ -214,7 +219,8 @@ impl ServerSource {
     }
 }
 
-/// Rejects a word in braces that is no placeholder. In an argument, that is almost certainly a mistake.
+/// Rejects a word in braces that is not a known placeholder. In an argument, such a word is almost certainly
+/// a typo.
 fn check_placeholders(text: &str) -> Result<()> {
     check_expansion(
         text,
@@ -222,19 +228,20 @@ fn check_placeholders(text: &str) -> Result<()> {
     )
 }
 
-/// The same for an argument, which may stand for several.
+/// Like `check_placeholders`, for a command-line argument, which may expand to several arguments.
 fn check_argument(text: &str) -> Result<()> {
     let words = Placeholders { nodes: &[String::new(), String::new()], node: 0 }
         .expand_argument(&without_literals(text));
     words.iter().try_for_each(|word| check_expansion(text, word))
 }
 
-/// Turns `{literal:word}` into text without a placeholder.
+/// Rewrites each `{literal:word}` so that the placeholder checks ignore it.
 fn without_literals(text: &str) -> String {
     text.replace("{literal:", "{ ")
 }
 
-/// Warns about placeholders in a file that may be the server's own. Other placeholders have names that are unusual there.
+/// Warns if a server's file contains `{index}`, `{count}` or `{first}`. The host replaces these placeholders,
+/// but they may be part of the server's own syntax. The other placeholder names are unlikely to clash.
 fn warn_of_ambiguity(files: &[(String, Vec<u8>)], loader: &dyn Loader) {
     for (path, text) in files.iter().filter_map(|(path, bytes)| Some((path, str::from_utf8(bytes).ok()?))) {
         let is_used = |name: &&str| {
@@ -276,7 +283,8 @@ impl Source for ServerSource {
         Some(&self.defaults)
     }
 
-    /// Every recorded schedule of a server names its process model. One that names none was written by hand, and gets the latest.
+    /// Defaults to the latest process model, even in a replay. Recorded schedules of a server always name
+    /// their model, so a schedule without a model was written by hand.
     fn complete(&self, spec: &mut TestSpec, _is_replay: bool) {
         spec.process_model.get_or_insert(ProcessModel::LATEST.number());
     }
@@ -300,7 +308,7 @@ impl Source for ServerSource {
         let first = match first {
             Some(FirstTable { args, env, files }) => FirstNode {
                 arguments: args.as_ref().map(|args| command_line(args)),
-                // `--env` overrides the table.
+                // Leave out the variables that `--env` sets, because that flag overrides the table.
                 environment: env
                     .clone()
                     .into_iter()
@@ -343,7 +351,8 @@ impl Source for ServerSource {
         options.arguments = command_line(args);
         options.environment.splice(..0, env.clone());
         let mut identity = format!("{:?}", (&built.hash, &client.hash, args, env, &files));
-        // A table without these keys keeps the hash that its stored schedules have.
+        // Hash these keys only if the table uses one of them, so that other tables keep the hash that their
+        // stored schedules record.
         if has_built_in_client || self.table.first.is_some() || self.table.start.is_some() {
             let ServerTable { first: table, start, .. } = &self.table;
             identity += &format!("{:?}", (&self.client_arguments, table, &first.files, start));

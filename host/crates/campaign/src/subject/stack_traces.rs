@@ -1,5 +1,5 @@
-//! Makes the stack traces of a program name files that open from the working directory. The program itself holds no path of
-//! this machine, so that it is the same everywhere.
+//! Rewrites the file paths in a program's stack traces so that they can be opened from the working directory.
+//! The compiled program contains no local paths, so that its build is identical on every machine.
 
 use std::cell::OnceCell;
 use std::path::Path;
@@ -12,13 +12,14 @@ use glomers_simulator::machines::Machines;
 use glomers_simulator::nemesis::{Skew, SwapOrder};
 use glomers_toolchains::program::StackPaths;
 
-/// A cluster whose crash reports and logs have translated paths.
+/// Wraps a cluster, and rewrites the source paths in its crash reports and logs.
 pub(super) struct WithSourcePaths<'p, C> {
     cluster: C,
     translator: Translator<'p>,
 }
 
-/// Reads the program's manifests once it meets a stack trace.
+/// Rewrites the paths in stack frames. It reads the program's manifests lazily, when it sees the first stack
+/// trace.
 struct Translator<'p> {
     program: &'p Path,
     paths: OnceCell<StackPaths>,
@@ -37,15 +38,16 @@ impl Translator<'_> {
 }
 
 impl<'p, C> WithSourcePaths<'p, C> {
-    /// The nodes of `cluster` run the program with this path.
+    /// Wraps `cluster`, whose nodes run the program at the path `program`.
     pub fn new(cluster: C, program: &'p Path) -> Self {
         WithSourcePaths { cluster, translator: Translator { program, paths: OnceCell::new() } }
     }
 }
 
-/// Whether a line of a log has the form of a stack frame in Go, JavaScript or Python, or of the start of a panic in Rust.
+/// Whether a log line looks like a Go, JavaScript or Python stack frame, or like the first line of a Rust
+/// panic.
 fn is_frame(line: &str) -> bool {
-    // Python prints the members of an exception group behind a margin.
+    // Python prefixes the lines of an exception group with `|`.
     let text = line.trim_start_matches([' ', '|']);
     line.starts_with('\t') || ["at ", "File \"", "thread '"].iter().any(|start| text.starts_with(start))
 }
@@ -85,7 +87,8 @@ impl<C: Cluster> Cluster for WithSourcePaths<'_, C> {
         written
     }
 
-    /// Keeps only the frames of the user's own code. Without the source, those are the frames of package `main`.
+    /// Returns the blocked tasks with only the stack frames of the user's own code. If the source is
+    /// unavailable, the frames of Go's package `main` count as the user's.
     fn blocked_tasks(&mut self, node: usize) -> Vec<(String, Vec<String>)> {
         let own = |frame: String| {
             self.translator.translate(&frame).or_else(|| frame.starts_with("main.").then_some(frame))

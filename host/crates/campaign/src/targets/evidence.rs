@@ -1,4 +1,5 @@
-//! The evidence for a missed target, as lines for a terminal: where the messages went, and where the time went.
+//! Explains a missed performance target in lines for a terminal: which messages were sent, and where the time
+//! was spent.
 
 use std::collections::BTreeMap;
 
@@ -13,14 +14,15 @@ use glomers_simulator::{Run, Test};
 use super::{Figure, Target};
 use crate::trial::Outcome;
 
-/// The hops get the lines that the rest leaves of these, but at least `MIN_HOP_LINES`.
+/// The line budget of the whole explanation. The list of hops gets the lines that the other parts leave
+/// unused, but at least `MIN_HOP_LINES`.
 const MAX_LINES: usize = 15;
 const MIN_HOP_LINES: usize = 4;
 
-/// Rarer types share one line.
+/// The maximum number of lines for message types. If there are more types, the rarest share the last line.
 const MAX_TYPE_LINES: usize = 4;
 
-/// A longer route is shown by its ends.
+/// The maximum number of nodes to print in a route. The middle of a longer route is replaced with "...".
 const MAX_ROUTE: usize = 12;
 
 pub(super) fn lines(missed: &[Target], test: &Test, Outcome { run, results, .. }: &Outcome) -> Vec<String> {
@@ -60,7 +62,7 @@ pub(super) fn lines(missed: &[Target], test: &Test, Outcome { run, results, .. }
     lines
 }
 
-/// The messages between servers, in total and by type.
+/// Describes the number of messages between servers, in total and by type.
 fn counts(traffic: &Traffic, operations: usize) -> Vec<String> {
     if traffic.sent == 0 {
         return vec!["no messages between servers were recorded".to_owned()];
@@ -107,7 +109,7 @@ fn redundancy(&Trace { delivered, redundant, new_values, .. }: &Trace) -> String
     }
 }
 
-/// How long a value took to reach its last node, and how that time divides.
+/// Describes how long a value took to reach its last node, split into time spent waiting and time in flight.
 fn summary(which: &str, spread: &Spread) -> String {
     let (path, last) = (spread.path(), &spread.arrivals[spread.last]);
     let arrivals: Vec<_> = path.iter().map(|(_, to)| *to).collect();
@@ -124,7 +126,8 @@ fn times(arrivals: &[&Arrival]) -> String {
     format!("{} waiting, {} in flight", total(|arrival| arrival.wait_ms), total(|arrival| arrival.flight_ms))
 }
 
-/// A line for each hop to the last node. If they need more than `room` lines: the route, and the hops that took longest.
+/// Returns one line for each hop on a value's path to its last node. If that needs more than `room` lines,
+/// lists only the route and the slowest hops.
 fn hops(spread: &Spread, room: usize) -> Vec<String> {
     let path = spread.path();
     let line = |at: usize| {
@@ -160,7 +163,8 @@ fn hops(spread: &Spread, room: usize) -> Vec<String> {
     lines
 }
 
-/// The slowest successful operation, optionally of one kind, and what its node sent to other servers meanwhile.
+/// Describes the slowest successful operation, and the messages that its node sent to other servers during
+/// it. If `f` is given, only operations with that name are considered.
 fn slowest_operation(run: &Run, f: Option<&str>) -> Option<String> {
     let succeeded =
         run.history.completed().filter(|(op, end)| end.kind == Kind::Ok && f.is_none_or(|f| op.f == f));
@@ -191,18 +195,19 @@ fn slowest_operation(run: &Run, f: Option<&str>) -> Option<String> {
     Some(format!("{line}; during that {}, {} sent other servers {sent}", name(op.f), name(node)))
 }
 
-/// A name that a node chose, safe for a terminal.
+/// Sanitizes and truncates a name that comes from a node, so that it is safe to print on a terminal.
 fn name(text: &str) -> String {
     if text.is_empty() { "(no type)".to_owned() } else { excerpt(text, 40) }
 }
 
 fn milliseconds(time: f64) -> String {
-    // A sum of no floats is negative zero.
+    // The sum of an empty list of floats is -0.0, which would print as "-0".
     let time = time.abs();
     if (0.05..9.95).contains(&time) { format!("{time:.1} ms") } else { format!("{time:.0} ms") }
 }
 
-/// Only none is 0%, and only all is 100%.
+/// Formats `part` as a percentage of `whole`. Prints "under 1%" or "over 99%" if rounding would wrongly
+/// suggest none or all.
 fn percent(part: usize, whole: usize) -> String {
     match (100.0 * part as f64 / whole as f64).round() as usize {
         0 if part > 0 => "under 1%".to_owned(),

@@ -1,26 +1,29 @@
-//! Figures by which people compare plugins: the smaller, the better.
+//! The performance metrics by which plugins are compared. For every metric, lower is better.
 
 use std::str::FromStr;
 
 use glomers_simulator::results::Results;
 
-/// A figure of a run.
+/// A performance metric of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Figure {
-    /// Messages between servers for each operation, as if all had succeeded: who refuses operations is no cheaper for it.
+    /// The number of messages between servers per operation. It is scaled up if operations fail, so that a
+    /// node cannot improve the metric by rejecting requests.
     MsgsPerOp,
-    /// How long a value takes to be everywhere for good.
+    /// The median time until a value is permanently visible on all nodes.
     StableMedianMs,
-    /// The same for the slowest value.
+    /// The longest time until a value is permanently visible on all nodes.
     StableMaxMs,
-    /// How long operations of this name take: what is gained elsewhere must not be taken from here.
+    /// The maximum latency of the operations with this name. A limit on it stops a node from improving other
+    /// metrics by delaying its replies.
     LatencyMaxMs(&'static str),
-    /// How long the slowest operation takes, whatever it is.
+    /// The maximum latency over all kinds of operations.
     SlowestMs,
 }
 
 impl Figure {
-    /// Infinite when a run has no such figure: a target cannot be met by not being measured.
+    /// Returns the value of this metric in a run. Returns infinity if the run did not measure it, so that an
+    /// unmeasured metric misses every target.
     pub fn of(self, results: &Results) -> f64 {
         let latencies = &results.perf.latencies;
         let figure = match self {
@@ -39,12 +42,12 @@ impl Figure {
         figure.unwrap_or(f64::INFINITY)
     }
 
-    /// Whether it is a time, in milliseconds.
+    /// Whether the metric is a time, which is measured in milliseconds.
     pub fn is_time(self) -> bool {
         !matches!(self, Figure::MsgsPerOp)
     }
 
-    /// Its name for programs.
+    /// The metric's name in flags and JSON, such as `msgs-per-op`.
     pub fn name(self) -> String {
         match self {
             Figure::MsgsPerOp => "msgs-per-op".to_owned(),
@@ -55,7 +58,7 @@ impl Figure {
         }
     }
 
-    /// The figure, as precisely as it matters.
+    /// Formats a value of this metric: two decimals for messages per operation, and none for times.
     pub fn number(self, figure: f64) -> String {
         match self {
             Figure::MsgsPerOp => format!("{figure:.2}"),
@@ -63,7 +66,7 @@ impl Figure {
         }
     }
 
-    /// The figure with what it is.
+    /// Formats a value of this metric with its label and unit, such as `stable median 120 ms`.
     pub fn tell(self, figure: f64) -> String {
         if figure.is_infinite() {
             return "not measured".to_owned();
@@ -79,7 +82,7 @@ impl Figure {
     }
 }
 
-/// Parses what [`Figure::name`] returns.
+/// Parses a metric name in the form that [`Figure::name`] returns.
 impl FromStr for Figure {
     type Err = String;
 
@@ -89,7 +92,8 @@ impl FromStr for Figure {
             return Ok(figure);
         }
         match name.strip_suffix("-max-ms").filter(|operation| !operation.is_empty()) {
-            // Only flags are parsed, so this leaks a few bytes per command and keeps the type `Copy`.
+            // Leak the string so that `Figure` can be `Copy`. Names come only from flags, so each command
+            // leaks only a few bytes.
             Some(operation) => Ok(Figure::LatencyMaxMs(operation.to_owned().leak())),
             None => Err(format!(
                 "unknown metric `{name}`; use {} or OPERATION-max-ms, such as read-max-ms",

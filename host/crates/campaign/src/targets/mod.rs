@@ -1,4 +1,4 @@
-//! Performance targets: limits on the metrics of a run, and why a run missed them.
+//! Performance targets, which are upper limits on the metrics of a run, and explanations for missed targets.
 
 mod evidence;
 mod figure;
@@ -28,7 +28,7 @@ pub struct Target {
 }
 
 impl Target {
-    /// Whether a run reached the limit, or did not measure the metric.
+    /// Whether a run misses this target, because the metric is at or above the limit or was not measured.
     pub fn is_missed(&self, results: &Results) -> bool {
         !self.measure(results).is_met
     }
@@ -42,7 +42,7 @@ impl Target {
     pub(crate) fn check(&self, test: &Test) -> Result<()> {
         let name = test.workload.name();
         match self.figure {
-            // Only a run shows whether a workload component has stable latencies.
+            // Accept any workload component, because only a run can show whether it reports stable latencies.
             Figure::StableMedianMs | Figure::StableMaxMs => ensure!(
                 spreads_values(name) || glomers_simulator::workload::Descriptor::named(name).is_none(),
                 "--target {self}: the {name} workload has no stable latencies; only broadcast and g-set do"
@@ -64,13 +64,14 @@ impl Target {
     }
 }
 
-/// The targets that count. A later limit on the same metric replaces an earlier one, so that a flag overrides a schedule.
+/// Returns the last target for each metric. A later target replaces an earlier one, so that a command-line
+/// flag overrides a schedule's target.
 pub fn in_force(targets: &[Target]) -> impl Iterator<Item = &Target> {
     let is_last = |at: usize| targets[at + 1..].iter().all(|later| later.figure != targets[at].figure);
     (0..targets.len()).filter(move |at| is_last(*at)).map(|at| &targets[at])
 }
 
-/// What `results.json` stores of the targets.
+/// Measures a run against each target in force. `results.json` stores these measurements.
 pub fn measure(targets: &[Target], results: &Results) -> Vec<Measurement> {
     in_force(targets).map(|target| target.measure(results)).collect()
 }
@@ -88,7 +89,7 @@ pub fn explain(targets: &[Target], test: &Test, outcome: &Outcome) -> Vec<String
         let value = figure.of(results);
         let value = match figure.number(value) {
             _ if value.is_infinite() => "was not measured".to_owned(),
-            // Rounding must not make a miss look like a pass.
+            // Print the exact value if the rounded value would appear to meet the target.
             number if number.parse().is_ok_and(|rounded: f64| rounded < *below) => format!("is {value}"),
             number => format!("is {number}"),
         };
@@ -99,7 +100,7 @@ pub fn explain(targets: &[Target], test: &Test, outcome: &Outcome) -> Vec<String
     [vec![headline], evidence::lines(&missed, test, outcome)].concat()
 }
 
-/// The metrics of missed targets, such as `target msgs-per-op`.
+/// Formats the names of the missed targets, such as `target msgs-per-op`.
 pub fn named(missed: &[Target]) -> String {
     let names: Vec<_> = missed.iter().map(|target| target.figure.name()).collect();
     format!("{} {}", noun(missed), names.join(", "))

@@ -1,5 +1,6 @@
-//! Keeps the components of a shell's run beside its schedule, as `plugin-builds/HASH/NAME.wasm`. In a file, such
-//! a path is relative to that file, so a run replays from any directory and after a move.
+//! Stores the plugin builds of a shell run next to its schedule, as `plugin-builds/HASH/NAME.wasm`. The
+//! schedule refers to them by paths relative to itself, so that the run can be replayed from any directory,
+//! even after it is moved.
 
 use std::path::Path;
 use std::{fs, io};
@@ -7,10 +8,10 @@ use std::{fs, io};
 use super::scenario::PluginName;
 use super::spec::shell::quoted;
 
-/// The directory of the components.
+/// The name of the directory that holds the builds.
 pub(crate) const DIRECTORY: &str = "plugin-builds";
 
-/// Makes the paths in the header of `schedule` usable from the working directory.
+/// Converts the relative build paths in the header of `schedule` to absolute paths.
 pub(super) fn resolve(
     plugin: &mut Option<PluginName>,
     flags: &mut String,
@@ -21,7 +22,8 @@ pub(super) fn resolve(
     })
 }
 
-/// Copies the components that a header names into `directory`, and makes their paths relative to it.
+/// Copies the builds that a schedule's header names into `directory`, and rewrites their paths relative to
+/// that directory.
 pub(crate) fn copy(plugin: &mut Option<PluginName>, flags: &mut String, directory: &Path) -> io::Result<()> {
     replace_paths(plugin, flags, |path, relative| {
         let target = directory.join(relative);
@@ -33,7 +35,8 @@ pub(crate) fn copy(plugin: &mut Option<PluginName>, flags: &mut String, director
     })
 }
 
-/// Calls `replace` with the path of each kept component, and with the part of it from [`DIRECTORY`] on.
+/// Replaces each build path in `plugin` and `flags` with the result of `replace`. The callback receives the
+/// whole path, and the suffix of the path that starts at [`DIRECTORY`].
 fn replace_paths(
     plugin: &mut Option<PluginName>,
     flags: &mut String,

@@ -1,4 +1,5 @@
-//! Remembers the components that this process has loaded, so that a stored run can keep the one that it ran.
+//! Keeps the bytes of recently loaded plugin components in memory, so that a run can be stored with the exact
+//! component that it used.
 
 use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
@@ -10,7 +11,8 @@ use glomers_report::store::components;
 use super::Keeping;
 use super::scenario::Scenario;
 
-/// `host dev` loads a component after each save, so the older ones must go.
+/// The maximum number of components to remember. A limit is needed because `host dev` loads a new component
+/// after each save.
 const MAX_COMPONENTS: usize = 4;
 
 /// Each component with its hash, newest first.
@@ -23,7 +25,8 @@ pub(crate) fn remember(hash: &str, wasm: Vec<u8>) {
     loaded.truncate(MAX_COMPONENTS);
 }
 
-/// Keeps the component of the run in `folder`, unless the run is a shell's, which has all of its builds.
+/// Saves the component that the run in `folder` used. Does nothing for a shell run, whose directory already
+/// contains all of its builds.
 pub(super) fn keep(keeping: &Keeping, folder: &Path, has_failed: bool) -> io::Result<()> {
     let hash = keeping.plugin.as_ref().and_then(|plugin| plugin.hash.as_ref());
     let loaded =
@@ -34,7 +37,8 @@ pub(super) fn keep(keeping: &Keeping, folder: &Path, has_failed: bool) -> io::Re
     components::keep(&keeping.store, &hash, &wasm, has_failed.then_some(folder))
 }
 
-/// The component that a stored run has kept, if it is still there and undamaged.
+/// Returns the path of the component that was saved with a stored run, if the file still exists and its hash
+/// matches.
 pub fn recorded(scenario: &Scenario) -> Option<PathBuf> {
     let hash = scenario.header.plugin.as_ref()?.hash.as_ref()?;
     let mut candidates = components::candidates(dunce::canonicalize(&scenario.path).ok()?.parent()?, hash);

@@ -1,4 +1,5 @@
-//! Applies what the nodes of a trial declare: invariants, settings to vary, and state.
+//! Applies the declarations that nodes make at startup: their invariants, their settings to vary, and whether
+//! they expose their state.
 
 use anyhow::{Context, Result, ensure};
 use glomers_protocol::quote;
@@ -28,7 +29,7 @@ impl TestSpec {
         self.vary.contains(&declared_settings())
     }
 
-    /// The declared settings that no flag sets or varies.
+    /// Returns the declared settings that the user has not already given with `--set`, `--env` or `--vary`.
     pub(crate) fn free_settings(&self, declaration: &Declaration) -> Vec<(String, Vec<String>)> {
         let is_free = |key: &str| !self.has_value_for(key) && self.vary.iter().all(|(other, _)| other != key);
         declaration.settings.clone().into_iter().filter(|(key, _)| is_free(key)).collect()
@@ -36,10 +37,11 @@ impl TestSpec {
 }
 
 impl Trial {
-    /// What the nodes declare when they start. `None` if they fail before they declare anything, which every run will report.
+    /// Starts the nodes and returns their declarations. Returns `None` if the nodes fail before they declare
+    /// anything; the real runs will report that failure.
     pub(crate) fn declaration(&self) -> Option<Declaration> {
         let (liveness, inspection) = (Default::default(), Inspection::default());
-        // A swap in this run would add the declarations of the next version.
+        // Disable faults, because a swap during this run would add the next version's declarations.
         let (faults, adversary) = Default::default();
         let test = Test {
             time_limit_ns: 1,
@@ -51,10 +53,12 @@ impl Trial {
             ..self.test.clone()
         };
         let run = self.run_as(&test, &mut |_| {}).run;
-        // A set-up that fails with this seed may succeed with others.
+        // If the run aborted before any declaration, the declarations are unknown rather than empty, because
+        // the nodes may start with another seed.
         let is_known = run.aborted.is_none() || run.declaration != Declaration::default();
         let mut declaration = is_known.then_some(run.declaration)?;
-        // One version may refuse the settings of another, or lack the fields that its invariants read.
+        // Keep only the settings and invariants that all versions declare. One version may reject another's
+        // settings, or lack the state fields that another's invariants read.
         let mut alone = test.clone();
         alone.variation.versions = Default::default();
         let mut versions = self.subject.other_versions(&test);
@@ -70,14 +74,16 @@ impl Trial {
         Some(declaration)
     }
 
-    /// Adds the declarations that `spec` asks for. Fails if the test reads node state, and the nodes expose none.
+    /// Adds the declared invariants and settings to the test, if `spec` asks for them. Fails if the test
+    /// needs node state and the nodes expose none.
     pub(super) fn apply_declaration(&mut self, spec: &TestSpec, known: Option<Declaration>) -> Result<()> {
         let is_wanted = spec.has_declared_invariants() || spec.has_declared_settings() || self.lacks_state();
         let needs_run = known.is_none() && is_wanted && self.subject.is_deterministic();
         let declaration = if needs_run { self.declaration() } else { known }.unwrap_or_default();
         if spec.has_declared_invariants() {
             let mut invariants = spec.invariants()?;
-            // A user's own invariants are checked after every event.
+            // Sample node states only if all invariants are declared ones. Invariants that the user passed
+            // must be checked after every event.
             self.test.variation.samples_states = invariants.is_empty();
             for (name, expression) in &declaration.invariants {
                 let declared = invariant(name, expression);

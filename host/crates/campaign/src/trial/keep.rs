@@ -1,4 +1,4 @@
-//! Where runs are kept: the store's files, and the report beside them.
+//! Writes a run's files and its HTML report to the store.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -21,61 +21,63 @@ use super::spec::shell::quoted;
 use super::spec::{TestSpec, stored};
 use crate::verdict::RunResult;
 
-/// How runs are kept.
+/// The settings for storing runs, and the metadata that is stored with them.
 #[derive(Clone, Debug)]
 pub struct Keeping {
-    /// The store.
+    /// The directory of stored runs.
     pub store: PathBuf,
-    /// What was tested, as the report calls it.
+    /// The name of the code under test, as the report displays it.
     pub subject: String,
     /// The plugin's settings.
     pub settings: Vec<(String, String)>,
-    /// The plugin that is tested, if it is one.
+    /// The name and hash of the plugin or simulated program under test.
     pub plugin: Option<PluginName>,
-    /// The program that is tested otherwise, and its arguments.
+    /// The path and arguments of the program under test. Empty for a plugin.
     pub program: Vec<String>,
-    /// The flags that shape a run.
+    /// The `host test` flags that configure the run.
     pub flags: String,
-    /// What must come out when it is done again, if that is known.
+    /// The result that a replay should expect, if known: `valid`, or an anomaly.
     pub expect: Option<String>,
     /// Whether `report.html` is written.
     pub has_report: bool,
-    /// Whether somebody wants to look at the recording afterwards.
+    /// Whether the caller needs [`Kept::recording`] even if no report is written.
     pub is_looked_at: bool,
 }
 
-/// Where a run has been kept.
+/// The files of a stored run.
 pub struct Kept {
-    /// The folder of its files.
+    /// The run's directory.
     pub folder: PathBuf,
-    /// The report, if it was written.
+    /// The path of the report, if one was written.
     pub page: Option<PathBuf>,
-    /// The run, if there is a report or if somebody wants to look at it.
+    /// The run's recording, if [`Keeping::has_report`] or [`Keeping::is_looked_at`] was set.
     pub recording: Option<Recording>,
-    /// Whether `latest` in the store is this run, and if not, why.
+    /// The result of pointing the store's `latest` link at this run.
     pub latest: io::Result<()>,
 }
 
-/// Returns to the system what a run has used: the threads that write files and report have memory of their own and would not find it.
+/// Releases the run's freed memory to the operating system. The threads that write the files and the report
+/// use their own allocator arenas, so they could not reuse that memory.
 fn give_back_memory() {
     #[cfg(all(target_os = "linux", target_env = "gnu"))]
-    // SAFETY: it only looks at what is free, under the allocator's own locks.
+    // SAFETY: `malloc_trim` touches only freed memory, and holds the allocator's own locks.
     unsafe {
         libc::malloc_trim(0);
     }
 }
 
-/// The swap model of new runs.
+/// The version of the swap model that new runs record.
 const SWAP_MODEL: u8 = 8;
 
 impl Keeping {
-    /// Stores runs of `spec` in `store`, with reports. `file` is the plugin or program under test.
+    /// Creates the settings for storing runs of `spec` in `store`, with reports enabled. `file` is the plugin
+    /// or program under test.
     pub fn new(store: &Path, spec: &TestSpec, file: &Path, plugin: Option<PluginName>) -> Keeping {
-        // A path such as `.` has no name of its own.
+        // A path such as `.` has no file name, so resolve it to get the directory's name.
         let resolved = file.file_name().is_none().then(|| file.canonicalize().ok()).flatten();
         let name = resolved.as_deref().unwrap_or(file).file_name().unwrap_or_default().to_string_lossy();
         let mut spec = spec.clone();
-        // `write_schedule` records these versions.
+        // Clear these model versions, because `write_schedule` appends them to the flags itself.
         (spec.liveness_model, spec.run_model) = (None, None);
         if spec.successor().is_some() || spec.shell {
             spec.swap_model.get_or_insert(SWAP_MODEL);
@@ -93,19 +95,19 @@ impl Keeping {
         }
     }
 
-    /// Fails if there is no place for runs.
+    /// Prepares the store's directory. Fails if the directory is not writable.
     pub fn prepare(&self) -> Result<()> {
         store::prepare(&self.store).with_context(|| {
             format!("cannot write to {}; choose another directory with --store", self.store.display())
         })
     }
 
-    /// Writes a run's files and its report. `replay` is the command that does the same again.
+    /// Writes a run's files and its report. `replay` is the command that reproduces the run.
     pub fn keep(&self, test: &Test, seed: Seed, replay: String, outcome: Outcome) -> Result<Kept> {
         self.keep_with_targets(test, seed, replay, outcome, &[])
     }
 
-    /// Like [`Self::keep`], and stores the run's targets in its results and its schedule.
+    /// Like [`Self::keep`], but also records the run's performance targets in its results and its schedule.
     #[doc(hidden)]
     pub fn keep_with_targets(
         &self,
@@ -126,14 +128,15 @@ impl Keeping {
         if !targets.is_empty() {
             let limits: Vec<_> =
                 targets.iter().map(|target| format!("{}={}", target.name, target.below)).collect();
-            // Defaults can be pinned only while the flags are those of a `TestSpec`.
+            // Call `flags_to_write` before appending `--target`. It can only add explicit defaults to flags
+            // that parse as a `TestSpec`, and `--target` does not.
             header.test =
                 format!("{} --target {}", stored::flags_to_write(&header.test), quoted(&limits.join(",")));
         }
         header
     }
 
-    /// What stands before the decisions of a run that began with this seed.
+    /// Returns the header of the schedule file for a run with this seed.
     pub fn header(&self, seed: Seed) -> Header {
         Header {
             version: scenario::VERSION,
@@ -146,7 +149,7 @@ impl Keeping {
         }
     }
 
-    /// What the report says of the test, beside its results.
+    /// Returns the test's metadata, which the report displays next to the results.
     pub fn about(&self, test: &Test, seed: Seed, replay: String, run: &Run) -> About {
         let mut spec: TestSpec = self.flags.parse().unwrap_or_default();
         spec.settings.clone_from(&self.settings);
@@ -203,7 +206,8 @@ impl RunResult {
             );
             files?;
             schedule?;
-            // This file comes last, so that an interrupted command leaves nothing that is listed as a run.
+            // Write this file last, because it marks the directory as a run. An interrupted command then
+            // leaves no incomplete run in the listing.
             about.replay = replay(folder);
             about.write(folder)
         };
@@ -220,7 +224,7 @@ impl RunResult {
     }
 }
 
-/// Writes the decisions of a run, so that it can be replayed, edited and shrunk.
+/// Writes the run's schedule, from which the run can be replayed, edited and shrunk.
 fn write_schedule(test: &Test, header: &Header, run: &Run, folder: &Path) -> Result<()> {
     let workload = test.workload.begin(&test.options).map_err(anyhow::Error::msg)?;
     let mut out = store::file::Writer::create(folder, scenario::NAME);

@@ -8,18 +8,21 @@ use glomers_runtime::guest::{Cache, Limits, Plugin, Sandbox, draft};
 use glomers_simulator::workload::Definition;
 use glomers_simulator::workload::component::Component;
 
-/// So many nodes are a crowd. Below that, memory is no matter, and the plugin is compiled already.
+/// The cluster size from which nodes run on the engine that shares memory pages between them. Smaller
+/// clusters need little memory, and can reuse the plugin as it was compiled for the ordinary engine.
 const CROWD: usize = 1000;
 
-/// What the file of a workload ends with, when a workload and a plugin go by one name.
+/// The file name suffix that distinguishes a workload component from a plugin of the same name, as in
+/// `lock-workload.wasm`.
 pub const WORKLOAD_SUFFIX: &str = "-workload";
 
-/// The bytes of a plugin.
+/// Reads the file of a component.
 pub fn read(path: &Path) -> Result<Vec<u8>> {
     std::fs::read(path).with_context(|| format!("cannot read {}", path.display()))
 }
 
-/// The engine of this process for so many nodes. Its ticker must go on for as long as there are guests to interrupt.
+/// Returns the process-wide engine for a cluster of `nodes` nodes. Engines are static, because the ticker
+/// that interrupts guests must keep running as long as any guest exists.
 pub fn engine(nodes: usize) -> Result<&'static Sandbox> {
     type Engine = LazyLock<wasmtime::Result<Sandbox>>;
     static ENGINES: [Engine; 2] = [LazyLock::new(Sandbox::new), LazyLock::new(Sandbox::for_crowd)];
@@ -33,9 +36,11 @@ pub fn plugin(path: &Path, wasm: &[u8], nodes: usize) -> Result<Plugin> {
         .with_context(|| format!("cannot use {}", path.display()))
 }
 
-/// Like [`plugin`], but a large draft starts on baseline code. Only a subject with an optimizer may run the result.
+/// Like [`plugin`], but a large draft plugin starts on unoptimized baseline code. Only a subject that has an
+/// optimizer may run the returned plugin.
 pub fn tiered_plugin(path: &Path, wasm: &[u8], nodes: usize) -> Result<Plugin> {
-    // Only the optimizing engine shares memory between nodes.
+    // A large cluster skips the baseline tier, because only the optimizing engine shares memory between
+    // nodes.
     if nodes >= CROWD {
         return plugin(path, wasm, nodes);
     }
@@ -43,7 +48,8 @@ pub fn tiered_plugin(path: &Path, wasm: &[u8], nodes: usize) -> Result<Plugin> {
         .with_context(|| format!("cannot use {}", path.display()))
 }
 
-/// Like [`tiered_plugin`], for a run that cannot start again on optimized code. Baseline code gets the stack of a real node.
+/// Like [`tiered_plugin`], for a live run, which cannot restart on optimized code. The baseline code
+/// therefore gets the same stack size as on a real node.
 pub(crate) fn live_plugin(path: &Path, wasm: &[u8], nodes: usize) -> Result<Plugin> {
     if nodes >= CROWD {
         return plugin(path, wasm, nodes);

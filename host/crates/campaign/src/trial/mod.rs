@@ -1,5 +1,5 @@
-//! A trial: a test of something, run and judged. Every command that runs anything comes through here: one test, a sweep
-//! of seeds, the challenges. What was said on the command line is settled before.
+//! A trial combines a test configuration with the code under test, and runs and checks it. Single tests, seed
+//! sweeps and challenges all run through a trial. Command-line flags are parsed before the trial is created.
 
 pub(crate) mod builds;
 #[doc(hidden)]
@@ -30,22 +30,24 @@ use self::scenario::Scenario;
 use self::swarm::Swarm;
 pub use glomers_search::Outcome;
 
-/// A test and what is tested: all that a run needs but its seed.
+/// A test configuration together with the code under test. A trial and a seed determine a run.
 pub struct Trial {
-    /// The test. Its seed is that of the first run.
+    /// The test configuration, with the seed of the first run.
     pub test: Test,
-    /// What is tested.
+    /// The code under test.
     pub subject: Arc<dyn Subject>,
-    /// What each seed has of its own, if they differ in more than what they draw.
+    /// The swarm configuration, which varies the options for each seed. `None` if all seeds use the same
+    /// options.
     pub swarm: Option<Swarm>,
 }
 
 impl Trial {
-    /// Fails, in words, if the workload cannot work with the test's options.
+    /// Creates a trial. Fails if the workload does not support the test's options.
     pub fn new(mut test: Test, subject: Arc<dyn Subject>) -> Result<Trial> {
         glomers_simulator::workload::of_test(&test).map_err(|error| anyhow!(error))?;
         if !subject.is_deterministic() {
-            // The timers of a process are invisible, so the causes of its messages are unknown.
+            // Disable the detection of message loops. The host cannot see a native process's timers, so it
+            // cannot tell what caused a message.
             test.variation.message_loops = Some(MessageLoops::Allow);
         }
         Ok(Trial { test, subject, swarm: None })
@@ -54,13 +56,14 @@ impl Trial {
     /// Makes this trial follow the schedule of a scenario instead of making random choices.
     pub fn replaying(self, scenario: &Scenario) -> Result<Trial> {
         let mut test = self.test_of(self.test.seed);
-        // A schedule names the flag if its verdict depends on it.
+        // Default to warnings, because a schedule records `--protocol-violations` whenever its verdict
+        // depends on that flag.
         test.variation.protocol_violations.get_or_insert(ProtocolViolations::Warn);
         test.script = Some(Arc::new(Scripted { schedule: scenario.schedule(&test)?, fork: None }));
         Ok(Trial { test, subject: self.subject, swarm: None })
     }
 
-    /// The test of a seed.
+    /// Returns the test configuration for the given seed.
     pub fn test_of(&self, seed: Seed) -> Test {
         self.vary(&self.test, seed)
     }
@@ -72,12 +75,13 @@ impl Trial {
         }
     }
 
-    /// Runs the test with a seed and judges it.
+    /// Runs the test with the given seed, and checks the run.
     pub fn run(&self, seed: Seed, progress: &mut dyn FnMut(Progress)) -> Outcome {
         self.run_as(&self.test_of(seed), progress)
     }
 
-    /// Runs a variant of the test, whose options suit its workload.
+    /// Runs and checks `test` instead of the trial's own test. The workload must support the options of
+    /// `test`.
     pub fn run_as(&self, test: &Test, progress: &mut dyn FnMut(Progress)) -> Outcome {
         self.subject.run(test, progress)
     }

@@ -1,5 +1,6 @@
-//! Running a test again, and noticing when the second run differs: from the first, from a stored run, or because the plugin's
-//! `inspect` has side effects.
+//! Runs a test again to capture node states, and detects differences between runs. A run is compared with its
+//! repetition, with a stored run, or with a run without inspection, which reveals side effects of the
+//! plugin's `inspect`.
 
 use std::fmt;
 use std::io::{self, BufRead};
@@ -19,27 +20,30 @@ use glomers_simulator::{Progress, Run, Test};
 
 use super::{Outcome, Trial, scenario};
 
-/// How many times the usual states a counterexample may record. Shrinking has already cost many runs.
+/// The factor by which a counterexample may record more node state than an ordinary failing run. The extra
+/// cost is small compared with the many runs that shrinking needed.
 const COUNTEREXAMPLE_FACTOR: usize = 64;
 
 /// A run with every event of its nodes recorded.
 #[non_exhaustive]
 pub struct RecordedRun {
-    /// The test that produces exactly this outcome.
+    /// The test configuration that reproduces exactly this outcome.
     pub test: Test,
-    /// The run.
+    /// The run and its check results.
     pub outcome: Outcome,
-    /// Why node states are missing, if inspecting them changes the run.
+    /// If node states were omitted because inspecting them changes the run, a description of that change.
     pub side_effect: Option<String>,
-    /// How it differs from the stored run, if it does.
+    /// How this run differs from the stored run, if it does.
     pub difference: Option<String>,
 }
 
 impl Trial {
-    /// Adds the nodes' events and states to a run that is not valid, by running it again with inspection. Adds a warning
-    /// instead if inspection changes the run. A run that was inspected on request is checked the other way round.
+    /// If the run in `outcome` is not valid, repeats it with state inspection enabled, and adds the nodes'
+    /// events and states to `outcome`. If inspection changes the run, adds a warning instead. If the states
+    /// are large, those in the middle of the run are replaced with a placeholder.
     ///
-    /// If the states are large, those in the middle of the run are replaced with a placeholder.
+    /// If the user already requested inspection for the run, repeats it without inspection, and warns if the
+    /// two runs differ.
     pub fn look_inside(&self, test: &Test, outcome: &mut Outcome) {
         if !self.has_states(&outcome.run) {
             return;
@@ -49,7 +53,7 @@ impl Trial {
             let is_needed = !test.inspection.invariants.is_empty() || test.workload.watches().states;
             (!is_needed).then(|| side_effect(&self.run_as(&again, &mut |_| {}).run, &outcome.run)).flatten()
         } else if outcome.results.valid != Valid::True {
-            // Invariants have been checked already.
+            // The second run has no invariants, because the first run has already checked them.
             again.inspection.remembers = true;
             limit_states(&mut again, self.subject.state_allowance(), Some(&outcome.run));
             let inspected = self.run_as(&again, &mut |_| {}).run;
@@ -67,8 +71,11 @@ impl Trial {
             .extend(warning.map(|text| Finding::overall(Anomaly::UnstableInspection, text)));
     }
 
-    /// Repeats a failing run, with the result of [`Trial::look_inside`]. A run with inspection is enough if it equals one of the
-    /// `known` runs, or if invariants inspect the nodes anyway, provided that it could record all states.
+    /// Repeats a failing run and captures its node states, like a run followed by [`Trial::look_inside`].
+    ///
+    /// That normally takes two runs, to detect side effects of inspection. One inspected run is enough if it
+    /// records all states, and either its fingerprint is in `known` or the test's invariants inspect the
+    /// nodes anyway.
     pub(crate) fn run_with_states(&self, test: &Test, known: &[blake3::Hash]) -> Outcome {
         let has_invariants = !test.inspection.invariants.is_empty();
         if !test.inspection.remembers && (has_invariants || !known.is_empty()) {
@@ -87,7 +94,8 @@ impl Trial {
         outcome
     }
 
-    /// Replays the stored run of a shell, and returns its nodes' events and states. Fails if that changes the run.
+    /// Replays a stored shell run, and returns its nodes' events and states. Fails if the replay differs from
+    /// the stored run, or if inspection changes it.
     pub fn stored_turns(&self, schedule: &Path) -> Result<Vec<Turn>> {
         let plain = self.run_as(&self.test, &mut |_| {}).run;
         if let Some(difference) = difference_from_stored(schedule, &plain) {
@@ -100,13 +108,14 @@ impl Trial {
         side_effect(&plain, &inspected).map_or(Ok(inspected.turns), |text| Err(anyhow!(text)))
     }
 
-    /// Whether the nodes of this run expose their state.
+    /// Whether the nodes of `run` expose their state, through `inspect` or a declaration.
     pub(crate) fn has_states(&self, run: &Run) -> bool {
         self.subject.can_inspect() || run.declaration.has_state
     }
 
-    /// Runs a test and records every event of its nodes. Node states are recorded too, unless that would change the run. If
-    /// `schedule` is the file of a stored run, the result is compared with that run.
+    /// Runs a test and records every event of its nodes. Node states are recorded too, unless inspecting them
+    /// changes the run. If `schedule` is the schedule file of a stored run, also compares the new run with
+    /// the stored run.
     pub fn run_recorded(
         &self,
         test: &Test,
@@ -123,7 +132,8 @@ impl Trial {
             ..run
         };
         let inspected = compared(record(false));
-        // A test with invariants inspects its nodes in every run.
+        // Skip the comparison with an uninspected run if the subject has no `inspect`, if the run was
+        // cancelled, or if the test itself inspects the nodes, as it does for invariants.
         if !self.subject.can_inspect() || test.inspection.looks() || test.given_up.load(Relaxed) {
             return inspected;
         }
@@ -150,7 +160,7 @@ pub(crate) fn fingerprint(Outcome { run, results, .. }: &Outcome) -> blake3::Has
 const SIDE_EFFECT: &str = "the run differs when node state is inspected: `inspect` has a side effect, or in a long run \
     of a Go plugin it has moved a garbage collection, which can reorder goroutines";
 
-/// How inspection changed a run, if it did.
+/// Describes how inspection changed a run, or returns `None` if the two runs are identical.
 fn side_effect(plain: &Run, inspected: &Run) -> Option<String> {
     let difference = first_difference(lines(plain), lines(inspected))?;
     let crash_by = |cause| inspected.crash_by(cause).or_else(|| plain.crash_by(cause));
@@ -168,14 +178,14 @@ fn side_effect(plain: &Run, inspected: &Run) -> Option<String> {
     Some(format!("{SIDE_EFFECT}; the first difference is {}", quote(&one.or(other).unwrap_or_default())))
 }
 
-/// Fails with the first event that differs between two runs.
+/// Compares two runs. If they differ, returns an error that shows the first differing event.
 pub fn compare(run: &Run, again: &Run) -> Result<()> {
     let Some(difference) = first_difference(lines(run), lines(again)) else { return Ok(()) };
     Err(anyhow!("two runs with the same seed differ, first in event {}:{difference}", difference.at))
 }
 
-/// Describes how a replay of `schedule` differs from the run that is stored beside that file. `None` if it is the same, or if the
-/// schedule does not belong to a stored run.
+/// Describes how `replay` differs from the run that is stored next to the `schedule` file. Returns `None` if
+/// the runs are identical, or if the schedule does not belong to a stored run.
 pub fn difference_from_stored(schedule: &Path, replay: &Run) -> Option<String> {
     let folder = schedule.parent()?;
     if store::file::find(&folder.join(scenario::NAME)) != store::file::find(schedule) {
@@ -205,14 +215,14 @@ pub fn difference_from_stored(schedule: &Path, replay: &Run) -> Option<String> {
         .or_else(|| differs(store::HISTORY, &mut history(replay)))
 }
 
-/// The first line in which two runs differ. A run that has ended has no line.
+/// The first line in which two runs differ. A side is `None` if that run has already ended.
 struct Difference {
     at: usize,
     one: Option<String>,
     other: Option<String>,
 }
 
-/// Both lines, each indented on a line of its own.
+/// Prints the two differing lines, indented, one below the other.
 impl fmt::Display for Difference {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let shown =
@@ -229,7 +239,7 @@ fn first_difference(
     pairs.take_while(|pair| pair.one.is_some() || pair.other.is_some()).find(|pair| pair.one != pair.other)
 }
 
-/// Every message and operation of a run, as they are stored.
+/// Returns all messages and then all operations of a run, as lines in their stored format.
 fn lines(run: &Run) -> impl Iterator<Item = String> {
     run.journal.lines().chain(history(run))
 }

@@ -1,5 +1,5 @@
-//! `schedule.json`: a run as a file, with all that it takes to do it again. The same form serves for a scenario that a person
-//! has written. `host/docs/schedule.md` describes it.
+//! Reads and writes `schedule.json`, which holds everything needed to replay a run. Hand-written scenarios
+//! use the same format. `host/docs/schedule.md` describes it.
 
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -22,53 +22,58 @@ use serde_json::value::RawValue;
 
 use super::spec::stored;
 
-/// The version of the format.
+/// The version of the schedule file format.
 pub const VERSION: u32 = 1;
 
-/// The file in the folder of a run.
+/// The name of the schedule file in a run's directory.
 pub const NAME: &str = glomers_report::store::SCHEDULE;
 
-/// The most operations without a reply that a valid scenario may have if none succeeds. More suggest that the nodes never reply.
+/// The maximum number of unanswered operations for a scenario that expects `valid` and has no successful
+/// operation. A higher number suggests that the nodes never reply at all.
 const MAX_UNANSWERED: usize = 5;
 
-/// A file of decisions.
+/// A schedule file: a header, and the list of decisions that determine a run.
 #[derive(Clone, Debug)]
 pub struct Scenario {
-    /// Where it was read.
+    /// The path from which the file was read.
     pub path: PathBuf,
-    /// What stands before the decisions.
+    /// The file's fields other than the schedule entries.
     pub header: Header,
-    /// Each entry with its line.
+    /// The line number and JSON text of each schedule entry.
     entries: Vec<(usize, String)>,
 }
 
-/// What stands before the decisions.
+/// The fields of a schedule file other than its entries: the code under test, the flags, the seed and the
+/// expected result.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub struct Header {
-    /// The version of the format.
+    /// The version of the schedule file format.
     #[serde(default = "version")]
     pub version: u32,
-    /// What it is about, for people.
+    /// A description of the scenario, for human readers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub about: Option<String>,
-    /// The plugin that it was made with. Beside a `program`, it identifies that program's WebAssembly module, which means that
-    /// the program was simulated; files call it `module` then.
+    /// The plugin with which the schedule was recorded.
+    ///
+    /// If `program` is also set, the program ran in the simulator, and this field identifies its WebAssembly
+    /// module. In that case the field's key in the file is `module`.
     #[serde(default, alias = "module", skip_serializing_if = "Option::is_none")]
     pub plugin: Option<PluginName>,
-    /// The program that it was made with, in the place of a plugin, and its arguments.
+    /// The path and arguments of the program with which the schedule was recorded. Empty for a plugin.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub program: Vec<String>,
     /// The flags of `host test`.
     #[serde(default)]
     pub test: String,
-    /// What nodes and workloads draw from, and the order of the final operations.
+    /// The seed for the random numbers of nodes and workloads, and for the order of the final operations.
     #[serde(default)]
     pub seed: u64,
-    /// What must come out: `valid`, or the kind of an anomaly.
+    /// The expected result of a replay: `valid`, or the kind of an anomaly.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expect: Option<String>,
-    /// The decisions stand beside all this; they are read and written by themselves.
+    /// A placeholder that lets the header be parsed from the whole file. The schedule entries are read and
+    /// written separately.
     #[serde(default, skip_serializing)]
     pub schedule: IgnoredAny,
 }
@@ -79,7 +84,8 @@ impl Header {
         self.program.split_first().filter(|_| self.plugin.is_some())
     }
 
-    /// Adds the run model to the flags, and the liveness model if a replay can depend on it.
+    /// Appends the version of the run model to the flags. Also appends the version of the liveness model if
+    /// it can affect a replay.
     pub(crate) fn record_models(&mut self, test: &Test, workload: &dyn Workload) {
         self.test.push_str(match test.variation.model {
             RunModel::First => "",
@@ -91,8 +97,11 @@ impl Header {
         }
     }
 
-    /// Whether a run came out as expected; without an expectation, whether it is valid. Where nothing wrong is expected, nodes may
-    /// refuse what they cannot do just then: a small run often has a single operation of a kind, on a node that is cut off.
+    /// Whether `results` match the `expect` field. Without that field, the run must be valid.
+    ///
+    /// With `expect: valid`, a run also passes if its only problem is that operations plausibly failed. A
+    /// small run often has just one operation of a kind, and a correct node that is partitioned may reject
+    /// it.
     pub fn is_met_by(&self, results: &Results) -> bool {
         match self.expect.as_deref() {
             None => results.valid == Valid::True,
@@ -104,8 +113,9 @@ impl Header {
     }
 }
 
-/// Whether a correct system could have produced a run in which too little succeeded. Shrinking may leave no operation at all, or
-/// only operations that time out or are rightly rejected, such as a read of a missing key.
+/// Whether a correct system could have produced this run, in which too few operations succeeded. That is
+/// plausible for a shrunk run: it may have no operations at all, or only operations that time out or are
+/// correctly rejected, such as a read of a missing key.
 fn is_plausible(results: &Results) -> bool {
     let failures = || results.errors.by_f.values();
     let unanswered: usize = failures().map(|failures| failures.no_answer_count).sum();
@@ -113,13 +123,13 @@ fn is_plausible(results: &Results) -> bool {
     results.shows_some_sense() || has_only_expected_errors && unanswered <= MAX_UNANSWERED
 }
 
-/// A plugin, and how to know it again.
+/// The name and hash that identify a plugin.
 #[derive(Clone, Debug, Deserialize, Serialize, PartialEq, Eq)]
 #[serde(deny_unknown_fields)]
 pub struct PluginName {
-    /// A path, or a bare name.
+    /// The plugin's path, or a bare name that the loader resolves.
     pub name: String,
-    /// BLAKE3 of the component.
+    /// The BLAKE3 hash of the component.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hash: Option<String>,
 }
@@ -128,7 +138,7 @@ fn version() -> u32 {
     VERSION
 }
 
-/// The decisions; they are read when it is known what they are about.
+/// The schedule entries as raw JSON. They are parsed later, once the test's nodes and workload are known.
 #[derive(Deserialize)]
 struct Decisions<'a> {
     #[serde(borrow, default)]
@@ -136,7 +146,7 @@ struct Decisions<'a> {
 }
 
 impl Scenario {
-    /// Reads a file. Fails with the line where it is no scenario.
+    /// Reads a schedule file. If the file is malformed, the error gives the line number.
     pub fn read(path: &Path) -> Result<Scenario> {
         let text = store::file::read_json(path);
         let text = text.with_context(|| format!("cannot read {}", path.display()))?;
@@ -172,7 +182,8 @@ impl Scenario {
         Ok(())
     }
 
-    /// The decisions, for a test with the options that the file names. Fails with the line of what makes no sense.
+    /// Parses the schedule entries for `test`, which must have the options that the file names. If an entry
+    /// is invalid, the error gives its line number.
     pub fn schedule(&self, test: &Test) -> Result<Schedule> {
         let workload = test.workload.begin(&test.options).map_err(|error| anyhow!(error))?;
         let names = Names::new(&test.options, &*workload);
@@ -185,7 +196,7 @@ impl Scenario {
         Ok(Schedule { entries: self.entries.iter().map(read).collect::<Result<_>>()? })
     }
 
-    /// Entries by their places, as they are told: the line and what stands there.
+    /// Formats the entries with the given indices as `line N: TEXT`, for messages to the user.
     pub fn lines(&self, places: &[usize]) -> Vec<String> {
         places
             .iter()
@@ -207,15 +218,16 @@ fn with_known_build(entry: Entry, test: &Test) -> Result<Entry, String> {
     Ok(entry)
 }
 
-/// Converts a path that may have wildcards to a glob pattern. The part that exists is literal, so that a directory can have a
-/// name such as `[course] 1`.
+/// Converts a path that may contain wildcards to a glob pattern. The longest prefix that exists on disk is
+/// escaped, so that a directory name such as `[course] 1` is matched literally.
 pub fn glob_pattern(path: &Path) -> String {
     let existing = path.ancestors().find(|part| part.exists()).unwrap_or(Path::new(""));
     let (existing, whole) = (existing.to_string_lossy(), path.to_string_lossy());
     glob::Pattern::escape(&existing) + &whole[existing.len()..]
 }
 
-/// The files that names and patterns mean. A pattern never matches an editor's lock, backup or swap file.
+/// Expands file names, run directories and glob patterns to the paths of scenario files. A pattern never
+/// matches an editor's lock, backup or swap file.
 pub fn paths(patterns: &[String]) -> Result<Vec<PathBuf>> {
     let mut paths = Vec::new();
     for pattern in patterns {
@@ -237,12 +249,13 @@ pub fn paths(patterns: &[String]) -> Result<Vec<PathBuf>> {
     Ok(paths)
 }
 
-/// Why a line makes no sense, in one line, whatever names it quotes.
+/// Builds the error for an invalid line of a scenario file. The message stays on one line, even if `why`
+/// quotes a name with line breaks.
 fn nonsense(path: &Path, line: usize, why: &str) -> anyhow::Error {
     anyhow!("{}, line {line}: {}", path.display(), excerpt(why, usize::MAX))
 }
 
-/// Writes a scenario, an entry a line.
+/// Writes a scenario file, with one schedule entry per line.
 pub fn write(
     out: &mut impl Write,
     header: &Header,

@@ -1,5 +1,7 @@
-//! Swarm testing: each run has a configuration of its own (Groce et al., "Swarm Testing", 2012). With everything at once one
-//! fault hides what another would show; and what shows in three nodes on a fast network may never show in five on a slow one.
+//! Swarm testing: gives each run its own random configuration (Groce et al., "Swarm Testing", 2012).
+//!
+//! If all faults are enabled at once, one fault can hide a bug that another would expose. Likewise, a bug
+//! that appears with three nodes on a fast network may never appear with five nodes on a slow network.
 
 mod expensive;
 mod fixed;
@@ -23,52 +25,58 @@ pub use self::strategies::DEFAULT_STRATEGIES;
 
 const NS_PER_MS: u64 = 1_000_000;
 
-/// The longest failover time for which the lengths of faults and runs are chosen.
+/// The failover time for which the standard lengths of faults and runs are designed. A longer failover time
+/// stretches those lengths in proportion.
 const USUAL_FAILOVER_NS: u64 = 1_000 * NS_PER_MS;
 
-/// The factor by which a test's faults and runs are longer than usual, and its load is thinner.
-/// With two failover times, the runs of each get about half of the simulated time.
+/// Returns the factor by which the test's faults and runs are lengthened, and its request rate is reduced.
+///
+/// If crashes and partitions have different failover times, the seed picks one of the two factors. The larger
+/// factor is picked less often, so that each factor gets about half of the total simulated time.
 fn stretch(test: &Test) -> u64 {
     let (usual, long) = (usual_stretch(test), (test.variation.failover_ns / USUAL_FAILOVER_NS).max(1));
     let is_long = long > usual && test.seed.stream("swarm-stretch", 0).random_range(0..long + usual) < usual;
     if is_long { long } else { usual }
 }
 
-/// That factor in most runs.
+/// The stretch factor of most runs. It is based on the failover time after a crash, if that was measured
+/// separately.
 fn usual_stretch(test: &Test) -> u64 {
     (test.variation.crash_failover_ns.unwrap_or(test.variation.failover_ns) / USUAL_FAILOVER_NS).max(1)
 }
 
-/// What each run of a swarm has of its own.
+/// The configuration of swarm testing: which aspects of a test vary between seeds, and which options the user
+/// has fixed.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Swarm {
-    /// In what they differ.
+    /// The aspects of the test that vary between seeds.
     pub parts: Parts,
-    /// Flags that were said, without their dashes: these hold for every run.
+    /// The names of the flags that the user has set, without dashes. These options are the same in every run.
     pub fixed: Vec<String>,
 }
 
-/// In what the runs of a swarm differ. As text a comma list.
+/// The aspects of a test that swarm testing varies. The text form is a comma-separated list of their names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Parts {
-    /// In the size of the cluster, the load, the network, and which faults there are how often.
+    /// Whether to vary the cluster size, the load, the network, and the kinds and frequency of faults.
     pub configurations: bool,
-    /// In whether links are slow for a while.
+    /// Whether some runs make links temporarily slow.
     pub delays: bool,
-    /// In whether clients speak to one node only for a while, or to none.
+    /// Whether some runs temporarily send all requests to one node, or pause the clients.
     pub bursts: bool,
-    /// In whether faults begin at moments that matter, and hit who matters.
+    /// Whether some runs aim faults at important nodes and moments, such as a node that has just sent a rare
+    /// message.
     pub ambushes: bool,
 }
 
 impl Parts {
-    /// As on the command line.
+    /// The names of the parts, as `--swarm` takes them.
     pub const NAMES: [&str; 4] = ["configurations", "delays", "bursts", "ambushes"];
 
-    /// In every part.
+    /// All parts enabled.
     pub const ALL: Parts = Parts { configurations: true, delays: true, bursts: true, ambushes: true };
 
-    /// In nothing but what they draw.
+    /// No part enabled.
     pub const NONE: Parts = Parts { configurations: false, delays: false, bursts: false, ambushes: false };
 }
 
@@ -95,7 +103,8 @@ impl fmt::Display for Parts {
 }
 
 impl Swarm {
-    /// The test of a seed, which has this in common with all others. The same seed gives the same test.
+    /// Returns the test for `seed`: a copy of `base` with randomly chosen options. The same seed always gives
+    /// the same test.
     pub fn test(&self, base: &Test, seed: Seed) -> Test {
         let mut test = Test { seed, ..base.clone() };
         let rng = &mut seed.stream("swarm", 0);
@@ -124,13 +133,15 @@ impl Swarm {
         }
     }
 
-    /// Makes a choice, and undoes it if the user has fixed the dimension. It is drawn all the same, so that fixing one dimension
-    /// changes no other.
+    /// Applies the random choice `choose` to `test`, unless the user has fixed the dimension. In that case
+    /// `choose` runs on a discarded copy, so that it still consumes its random numbers and the other
+    /// dimensions do not change.
     fn vary(&self, dimension: Dimension, test: &mut Test, choose: impl FnOnce(&mut Test)) {
         if self.is_free(dimension) { choose(test) } else { choose(&mut test.clone()) }
     }
 
-    /// Gives the test at most `nodes` nodes and `clients` clients for each, unless the user has fixed those numbers.
+    /// Limits the test to at most `nodes` nodes, with `clients` clients per node. A number that the user has
+    /// fixed is left unchanged.
     fn resize(&self, test: &mut Test, nodes: usize, clients: usize) {
         let all = test.options.nodes.len();
         let nodes = if self.is_free(Dimension::Nodes) { nodes.min(all) } else { all };
@@ -139,7 +150,7 @@ impl Swarm {
         } else {
             test.options.concurrency.div_ceil(all)
         };
-        // Not every workload can work with every number.
+        // If the workload rejects this number of clients, try twice as many.
         for clients in [clients, 2 * clients] {
             let mut options = test.options.clone();
             options.nodes.truncate(nodes);
@@ -177,7 +188,8 @@ impl Swarm {
             test.nemesis_interval_ns =
                 one_of(&[200, 500, 1_000, 2_000, 5_000], rng) * stretch(test) * NS_PER_MS;
         });
-        // `--nemesis` names the faults that a run may have.
+        // Each run gets a random subset of the faults in `--nemesis`. Slow disks are chosen separately, in
+        // `slow_disks`.
         test.faults = some_of(&test.faults.only(|fault| fault != Fault::SlowDisk), rng);
         self.vary(Dimension::Values, test, |test| {
             test.options.flags.lin_kv.values = one_of(&[5, 5, 20], rng)
@@ -192,20 +204,24 @@ fn one_of<T: Copy>(all: &[T], rng: &mut Stream) -> T {
     *all.choose(rng).expect("there is something to choose from")
 }
 
-/// In half of the runs never, in the others a few times in a hundred; never if there must be no such fault. More would be
-/// unfair: it goes on after everything is healed, and five messages in a row may be lost.
+/// Chooses the probability of a message fault: 0 in half of the runs, and 1% to 5% in the others. It is
+/// always 0 if `fault` is not enabled.
+///
+/// A higher probability could fail correct nodes, because this fault continues after the others are healed,
+/// and could then drop five messages in a row.
 fn seldom(base: &Test, fault: Fault, rng: &mut Stream) -> Probability {
     let percent = one_of(&[0, 0, 0, 1, 2, 5], rng);
     Probability::percent(if base.faults.has(fault) { percent } else { 0 })
 }
 
-/// Each with the same chance, and at least one if there is any.
+/// Returns a random subset of `faults`. Each fault is equally likely to be included, and the subset is empty
+/// only if `faults` is.
 fn some_of(faults: &Faults, rng: &mut Stream) -> Faults {
     let one = faults.kinds().choose(rng).copied();
     faults.only(|fault| rng.random() || Some(fault) == one)
 }
 
-/// Slow disks in half of the runs, if there may be any; in all if there is nothing else.
+/// If `base` allows slow disks, enables them in half of the runs, or in every run if they are the only fault.
 fn slow_disks(test: &mut Test, base: &Test, rng: &mut Stream) {
     let slow = base.faults.only(|fault| fault == Fault::SlowDisk);
     if slow == base.faults || rng.random() {
@@ -213,11 +229,13 @@ fn slow_disks(test: &mut Test, base: &Test, rng: &mut Stream) {
     }
 }
 
-/// Takes some families of faults from chance and gives them to the adversary.
+/// Moves a random subset of the fault families from the random nemesis to the adversary, which aims them at
+/// specific nodes and moments.
 fn lay_ambushes(test: &mut Test, rng: &mut Stream) {
     let lots = rng.next_u64();
     let is_laid = |fault: Fault| {
-        // Faults that end together must have the same planner.
+        // Group the faults by the action that ends them, because faults that end together must be scheduled
+        // by the same planner.
         let family = describe(fault).stop.fault().unwrap_or(fault);
         lots >> (family as u32) & 1 == 0 && (family != Fault::Skew || test.is_search())
     };

@@ -1,4 +1,5 @@
-//! The built-in client: its table `[server.client]`, and its Go sources in the directory beside this file.
+//! The built-in client for servers. This module parses the `[server.client]` table, and embeds the client's
+//! Go sources from the `client` directory.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -16,7 +17,7 @@ use super::check_placeholders;
 
 const SOURCES: [(&str, &str); 11] = [
     ("go.mod", include_str!("client/go.mod")),
-    // The cache may lie inside the user's own workspace.
+    // Give the client its own `go.work`, because the cache directory may be inside the user's Go workspace.
     ("go.work", "go 1.21\n\nuse .\n"),
     ("call.go", include_str!("client/call.go")),
     ("cluster.go", include_str!("client/cluster.go")),
@@ -32,7 +33,7 @@ const SOURCES: [(&str, &str); 11] = [
 /// The placeholders that the client fills in for each request. Each may have the suffix `:base64`.
 const FIELDS: [&str; 6] = ["key", "value", "from", "to", "length", "id"];
 
-/// The values that `timeout` may have.
+/// The allowed range of the `timeout` key.
 const TIMEOUTS: RangeInclusive<Duration> = Duration::from_millis(10)..=Duration::from_secs(60);
 
 /// The `[server.client]` table.
@@ -40,7 +41,7 @@ const TIMEOUTS: RangeInclusive<Duration> = Duration::from_millis(10)..=Duration:
 #[serde(deny_unknown_fields)]
 pub(super) struct ClientTable {
     protocol: Protocol,
-    /// A number, or text with placeholders.
+    /// The server's port: a number, or a string with placeholders such as `800{index}`.
     port: Value,
     write: Option<String>,
     write_ok: Option<Patterns>,
@@ -92,7 +93,8 @@ impl Protocol {
         }
     }
 
-    /// The value of a key that the table lacks. Nothing counts as a refusal by default, because a wrong one causes a false violation.
+    /// Returns the default for a key that the table omits. `refused` has no default, because a reply that is
+    /// wrongly treated as a refusal causes a false violation.
     fn default(self, key: &str) -> &'static [&'static str] {
         match (self, key) {
             (Protocol::Http, "write_ok") => &["2xx", "2xx OK", "2xx ok"],
@@ -110,7 +112,7 @@ impl Protocol {
 }
 
 impl ClientTable {
-    /// Checks the table, and returns it as the client's arguments.
+    /// Validates the table, and converts it to command-line arguments for the built-in client.
     pub fn arguments(&self) -> Result<Vec<String>> {
         let mut arguments = vec![
             format!("protocol={}", self.protocol.name()),
@@ -177,7 +179,7 @@ impl ClientTable {
         Ok(port)
     }
 
-    /// Rejects keys that are missing, and keys that would have no effect.
+    /// Fails if a required key is missing, or if a key would have no effect.
     fn check_keys(&self) -> Result<()> {
         let is = |protocol| self.protocol == protocol;
         for (key, given, example) in [("write", &self.write, "{key} {value}"), ("read", &self.read, "{key}")]
@@ -252,7 +254,7 @@ fn has_field(text: &str, field: &str) -> bool {
     text.contains(&format!("{{{field}}}")) || text.contains(&format!("{{{field}:base64}}"))
 }
 
-/// Rejects a word in braces that is neither one of these fields nor a placeholder of the node.
+/// Rejects a word in braces that is neither in `fields` nor a node placeholder such as `{node}`.
 fn check_fields(text: &str, fields: &[&str]) -> Result<()> {
     let without = |text: String, field: &&str| {
         text.replace(&format!("{{{field}}}"), "0").replace(&format!("{{{field}:base64}}"), "0")
@@ -266,7 +268,7 @@ fn check_fields(text: &str, fields: &[&str]) -> Result<()> {
     Ok(())
 }
 
-/// Writes the sources into the cache, and returns their directory.
+/// Writes the client's Go sources into the cache, and returns their directory.
 pub(super) fn unpack() -> Result<PathBuf> {
     let cache = Cache::for_user();
     let cache = cache.directory().context("there is no cache directory to build in; set GLOMERS_CACHE")?;

@@ -28,12 +28,14 @@ use crate::trial::swarm::{Parts, Swarm};
 const NS_PER_MS: u64 = 1_000_000;
 
 impl TestSpec {
-    /// Combines a [test](Self::test) of this spec with its subject. Swarm testing varies only unset options.
+    /// Creates a trial from a subject and a [test](Self::test) that was built from this spec. Swarm testing
+    /// varies only the options that the spec does not set.
     pub(crate) fn trial_on(&self, test: Test, subject: Arc<dyn Subject>) -> Result<Trial> {
         self.trial_with_declaration(test, subject, None)
     }
 
-    /// The same. If the nodes' `declaration` is known, they are not started to get it.
+    /// Like [`Self::trial_on`]. If the caller already has the nodes' `declaration`, passing it saves the run
+    /// that would obtain it.
     pub(crate) fn trial_with_declaration(
         &self,
         mut test: Test,
@@ -53,7 +55,8 @@ impl TestSpec {
         Ok(trial)
     }
 
-    /// The test for one seed. The caller loads `workload` from the name in the spec.
+    /// Builds the test for one seed. `workload` must be the workload that this spec names, already loaded by
+    /// the caller.
     pub fn test(&self, workload: workload::Definition, seed: Seed) -> Result<Test> {
         self.check_ranges()?;
         ensure!(self.shell || self.workload != workload::none::NAME, "a test needs a workload; pass -w");
@@ -69,7 +72,8 @@ impl TestSpec {
             flags: self.workload_flags.clone(),
         };
         if !self.is_set("concurrency") && workload.begin(&options).is_err() {
-            // Some workloads need two workers per node.
+            // If the workload rejects the default concurrency, double it: some workloads need two workers per
+            // node.
             options.concurrency *= 2;
         }
         let watches_states = workload.watches().states;
@@ -114,7 +118,8 @@ impl TestSpec {
         })
     }
 
-    /// Rejects values that the simulator cannot run. Code and JSON bypass the flags' parsers.
+    /// Rejects values that the simulator cannot run. The flag parsers check these ranges too, but a spec that
+    /// is built in code or read from JSON bypasses them.
     fn check_ranges(&self) -> Result<()> {
         let is_positive = |seconds: f64| seconds > 0.0 && seconds <= 1e9;
         ensure!((0.0..=1e9).contains(&self.rate), "--rate must be from 0 to 10^9");
@@ -150,7 +155,8 @@ impl TestSpec {
         Ok(liveness)
     }
 
-    /// The strategies for a subject. `--vary` chooses a plugin's settings, or a program's environment variables.
+    /// Returns the search strategies for `subject`. The values of `--vary` become settings for a plugin, and
+    /// environment variables for a program.
     fn strategies_for(&self, subject: &dyn Subject) -> Result<Strategies> {
         let mut strategies = self.strategies()?;
         if subject.capabilities().environment {
@@ -241,7 +247,7 @@ impl TestSpec {
         Ok(names)
     }
 
-    /// The configuration of each simulated node, logging at the info level.
+    /// Returns the configuration of each simulated node. The log level is always `Info`.
     pub fn setup(&self) -> Setup {
         let bytes = |size: ByteSize| usize::try_from(size.as_u64()).unwrap_or(usize::MAX);
         Setup {

@@ -12,7 +12,7 @@ use super::{LivenessMode, OptionSet, Options, TestSpec};
 pub struct Ignored {
     /// The flag name, without dashes.
     pub option: String,
-    /// The circumstance, such as "in real time".
+    /// The circumstance in which the option is ignored, such as "in real time".
     pub context: String,
 }
 
@@ -23,7 +23,7 @@ impl fmt::Display for Ignored {
 }
 
 impl<T: Options> OptionSet<T> {
-    /// Reports the options [changed by](Self::changed_by) `reset` as ignored in this context.
+    /// Returns the options that `reset` [changes](Self::changed_by), each marked as ignored in `context`.
     pub fn ignoring(&self, context: &str, reset: impl FnOnce(&mut T, T)) -> Vec<Ignored> {
         self.changed_by(reset)
             .into_iter()
@@ -73,12 +73,13 @@ impl TestSpec {
     }
 
     fn ignored_by_workload(&self) -> Vec<Ignored> {
-        // A workload component can read any of these options.
+        // Report nothing for a workload component, because it can read any of the workload options.
         let Some(Descriptor { name, flags, .. }) = Descriptor::named(&self.workload) else {
             return Vec::new();
         };
         let mut ignored = self.ignoring(&format!("by the {name} workload"), |spec, default| {
-            // A workload that cannot use these two rejects them.
+            // Do not report these two options as ignored, because a workload that cannot use them fails with
+            // an error instead.
             let Flags { awkward_values, options, .. } = spec.workload_flags.clone();
             spec.workload_flags = Flags { awkward_values, options, ..default.workload_flags };
         });

@@ -1,4 +1,4 @@
-//! Collects a test's invariants from its flags and its file.
+//! Collects a test's invariants from its `--invariant` flags and its `--invariants` file.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +18,7 @@ pub(in crate::trial) fn invariant(name: &str, expression: &str) -> Result<Invari
 }
 
 impl TestSpec {
-    /// The invariants of the flags and the file.
+    /// Parses the invariants from the `--invariant` flags and the `--invariants` file.
     pub(in crate::trial) fn invariants(&self) -> Result<Vec<Invariant>> {
         let expressions =
             self.invariant.iter().filter(|expression| ![DECLARED, NONE].contains(&expression.as_str()));

@@ -1,7 +1,8 @@
 //! The typed configuration of a test: workload, cluster, load, network, faults and checks.
 //!
-//! Command-line flags and the `test` string of a scenario parse into a [`TestSpec`]; stored flags and replay
-//! commands are printed from one. The plugin and the seed are separate, since one spec is run with many.
+//! Command-line flags and the `test` string of a scenario are parsed into a [`TestSpec`]. Stored flags and
+//! replay commands are printed from a `TestSpec`. A spec contains neither the plugin nor the seed, because
+//! the same spec is used with many plugins and seeds.
 
 mod build;
 mod ignored;

@@ -1,4 +1,5 @@
-//! Serializes option values in the notation of their flags. Use it with `#[serde(with = "notation")]`.
+//! Serializes option values in the same text form that their command-line flags take. Use this module with
+//! `#[serde(with = "notation")]`.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -15,26 +16,27 @@ use serde_json::Value;
 use super::units;
 use crate::trial::swarm::Parts;
 
-/// A value with a command-line notation.
+/// A value that can be converted to and from the argument of a command-line flag.
 pub trait Notation: Sized {
-    /// The value as a string or a number, or null if it is expressed by omitting the flag.
+    /// Returns the flag's argument as a JSON string or number. Returns null if the value is expressed by
+    /// omitting the flag.
     fn write(&self) -> Value;
 
     /// Parses a flag's argument.
     fn read(text: &str) -> Result<Self, String>;
 
-    /// The value that null represents, if there is one.
+    /// The value that a JSON null deserializes to, or `None` if null is not allowed.
     fn absent() -> Option<Self> {
         None
     }
 }
 
-/// Serializes a value in its notation.
+/// Serializes a value as the argument of its flag.
 pub fn serialize<S: Serializer>(value: &impl Notation, serializer: S) -> Result<S::Ok, S::Error> {
     value.write().serialize(serializer)
 }
 
-/// Deserializes a value from its notation.
+/// Deserializes a value from the argument of its flag.
 pub fn deserialize<'de, T: Notation, D: Deserializer<'de>>(deserializer: D) -> Result<T, D::Error> {
     let value = match Value::deserialize(deserializer)? {
         Value::Null => T::absent().ok_or_else(|| "must not be null".to_owned()),
@@ -81,7 +83,8 @@ impl Notation for Duration {
 
 impl Notation for ByteSize {
     fn write(&self) -> Value {
-        // `Display` rounds, so use the largest unit that is exact.
+        // The `Display` of `ByteSize` rounds, so format the size here, in the largest unit that divides it
+        // exactly.
         let units = [("GiB", 1 << 30), ("MiB", 1 << 20), ("KiB", 1 << 10)];
         let (unit, size) =
             units.into_iter().find(|(_, size)| self.0.is_multiple_of(*size)).unwrap_or(("", 1));

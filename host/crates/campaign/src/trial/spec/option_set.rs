@@ -17,7 +17,7 @@ use super::shell::{self, SpecError};
 
 /// A struct of options. Each field must have a default and serialize under the name of its long flag.
 pub trait Options: Args + Clone + Serialize + DeserializeOwned + 'static {
-    /// The cached [`Schema::default`] of this type.
+    /// Returns this type's schema, which implementations create once with [`Schema::default`] and cache.
     fn schema() -> &'static Schema<Self>;
 }
 
@@ -39,7 +39,7 @@ impl<T: Args + Serialize> Default for Schema<T> {
     }
 }
 
-/// Option values, and which of them are set. Dereferences to the values.
+/// The values of a struct of options, with a record of which options are set. Dereferences to the struct.
 ///
 /// An option is *set* if it appeared in the parsed flags or JSON, or if it differs from its default.
 /// Only set options are printed, serialized, compared and overlaid.
@@ -50,7 +50,7 @@ pub struct OptionSet<T> {
 }
 
 impl<T: Options> OptionSet<T> {
-    /// The set options by flag name, in declaration order.
+    /// Returns the options that are set, keyed by flag name, in declaration order.
     pub fn to_map(&self) -> Map<String, Value> {
         let (mut values, defaults) = (fields(&self.values), fields(&T::schema().defaults));
         values.retain(|name, value| {
@@ -81,7 +81,8 @@ impl<T: Options> OptionSet<T> {
         self.explicit.insert(name.to_owned());
     }
 
-    /// Applies the set options of `overrides`. Repeatable options accumulate; others are replaced.
+    /// Returns these options combined with the options that are set in `overrides`. Values of repeatable
+    /// options are appended, and other values are replaced.
     pub fn overlay(&self, overrides: &Self) -> Result<Self, SpecError> {
         let mut options = self.to_map();
         for (name, value) in overrides.to_map() {
@@ -100,7 +101,8 @@ impl<T: Options> OptionSet<T> {
         Self::from_map(options)
     }
 
-    /// The names of the options that `reset` changes. It receives a copy of the values, and the defaults.
+    /// Returns the flag names of the options that `reset` changes. `reset` receives a copy of the current
+    /// values, and the defaults.
     ///
     /// This lets callers select options by field, which the compiler checks, rather than by name.
     pub fn changed_by(&self, reset: impl FnOnce(&mut T, T)) -> Vec<String> {
@@ -126,17 +128,17 @@ fn long(flag: &Arg) -> &str {
     flag.get_long().expect("every option has a long flag")
 }
 
-/// Whether a value is expressed by omitting its flag.
+/// Whether `value` is null, false or an empty list. Such a value is expressed by omitting its flag.
 fn is_absent(value: &Value) -> bool {
     matches!(value, Value::Null | Value::Bool(false)) || value.as_array().is_some_and(Vec::is_empty)
 }
 
-/// A value in command-line notation.
+/// Formats a JSON value as the argument of a flag.
 pub(in crate::trial) fn text(value: &Value) -> String {
     match value {
         Value::String(text) => text.clone(),
         Value::Array(pair) => pair.iter().map(text).collect::<Vec<_>>().join("="),
-        // JSON would print 60 as `60.0`.
+        // Format floats with `Display`, because JSON would print 60 as `60.0`.
         _ => value
             .as_f64()
             .filter(|_| value.is_f64())
@@ -144,7 +146,8 @@ pub(in crate::trial) fn text(value: &Value) -> String {
     }
 }
 
-/// The arguments that give `flag`, spelled `name`, this value.
+/// Returns the command-line arguments that set `flag` to `value`. `name` is the spelling of the flag to use,
+/// short or long.
 fn arguments(flag: &Arg, name: String, value: &Value) -> Vec<String> {
     let mut values: Vec<String> = match value {
         _ if !flag.get_action().takes_values() => return vec![name],
@@ -161,7 +164,7 @@ fn arguments(flag: &Arg, name: String, value: &Value) -> Vec<String> {
     values.into_iter().flat_map(occurrence).collect()
 }
 
-/// The set options as shell-quoted flags. The alternate form (`{:#}`) prefers short flags.
+/// Prints the options that are set as shell-quoted flags. The alternate form (`{:#}`) prefers short flags.
 impl<T: Options> fmt::Display for OptionSet<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (options, mut words) = (self.to_map(), Vec::new());

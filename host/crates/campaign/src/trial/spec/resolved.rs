@@ -9,7 +9,8 @@ use serde_json::{Map, Value, json};
 use super::{Concurrency, TestOptions, TestSpec};
 
 impl TestOptions {
-    /// Resets the options that only configure random choices, which a schedule replaces.
+    /// Resets the options that only control random choices. They have no effect in a replay, where the
+    /// schedule makes those choices.
     pub fn reset_random_choices(&mut self, default: TestOptions) {
         self.rate = default.rate;
         self.start_spread = default.start_spread;
@@ -32,7 +33,8 @@ fn non_empty(faults: Faults) -> Option<Faults> {
 }
 
 impl TestSpec {
-    /// This spec with the values that `test` used, and without the nodes and clients.
+    /// Returns this spec with the option values that `test` actually used. The node names and the concurrency
+    /// are left unset.
     fn resolved(&self, test: &Test) -> TestSpec {
         let default = TestOptions::default();
         let mut options = TestOptions {
@@ -70,7 +72,8 @@ impl TestSpec {
         options.slow_timers.retain(|(node, _)| test.options.nodes.contains(node));
         options.node_plugin.retain(|(node, _)| test.options.nodes.contains(node));
         if test.liveness.scope.is_some() {
-            // Probes are generated with these.
+            // Keep the test's workload flags, because the liveness check uses them to generate its probe
+            // requests.
             options.workload_flags = test.options.flags.clone();
         } else if test.script.is_some() && options.liveness.take().is_some() && !self.waits_without_liveness()
         {
@@ -78,7 +81,8 @@ impl TestSpec {
         }
         if test.script.is_some() {
             options.reset_random_choices(default);
-            // A schedule records when to swap or upgrade, but not the new plugin.
+            // Remove all faults, but keep the plugin files of `swap=FILE` and `upgrade=FILE`. A schedule
+            // records when to swap or upgrade, but not to which plugin.
             options.nemesis = options.nemesis.take().and_then(|faults| non_empty(faults.only(|_| false)));
         }
         let mut spec = TestSpec::from(options);
@@ -86,7 +90,8 @@ impl TestSpec {
         spec
     }
 
-    /// The spec to store with the schedule of `test`, a scripted test derived from this spec.
+    /// Returns the spec to store with the schedule of `test`. `test` must be derived from this spec and
+    /// follow a schedule.
     pub fn for_schedule(&self, test: &Test) -> TestSpec {
         let mut spec = self.resolved(test);
         spec.pin("workload");
@@ -97,7 +102,8 @@ impl TestSpec {
         spec
     }
 
-    /// The `options` of `test.json`: every non-default option that shaped the run, and the main defaults.
+    /// Returns the `options` object of `test.json`: every non-default option that affected the run, and the
+    /// most important options that have their defaults.
     pub(in crate::trial) fn report_options(&self, test: &Test) -> Map<String, Value> {
         let mut spec = self.resolved(test);
         spec.workload = test.workload.name().to_owned();
@@ -125,7 +131,7 @@ impl TestSpec {
         }
         let (ignored, mut options) = (spec.ignored(), Map::new());
         for (name, value) in spec.to_map() {
-            // The workload has its own key in `test.json`.
+            // Skip ignored options, and skip the workload, which has its own key in `test.json`.
             if name == "workload" || ignored.iter().any(|ignored| ignored.option == name) {
                 continue;
             }
@@ -147,7 +153,8 @@ impl TestSpec {
     }
 }
 
-/// The parameters that swarm testing chose for the adversary. They have no flags.
+/// Returns the fault parameters that swarm testing chose and that have no command-line flag, such as the
+/// probability of targeted faults.
 fn adversary_options(test: &Test) -> impl Iterator<Item = (String, Value)> {
     let adversary = &test.adversary;
     [("delays", adversary.delays.get()), ("ambushes", adversary.ambushes.get())]

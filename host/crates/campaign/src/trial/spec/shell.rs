@@ -55,7 +55,8 @@ pub fn quoted(word: &str) -> String {
     shlex::Quoter::new().allow_nul(true).quote(word).expect("every character is allowed").into_owned()
 }
 
-/// Quotes a path for a shell, so that the command that receives it cannot take it for a flag.
+/// Quotes a path for a shell. A path that starts with `-` gets the prefix `./`, so that it is not mistaken
+/// for a flag.
 pub fn quoted_path(path: impl AsRef<Path>) -> String {
     let path = path.as_ref().to_string_lossy();
     if path.starts_with('-') { quoted(&format!("./{path}")) } else { quoted(&path) }

@@ -1,16 +1,19 @@
-//! Keeps the flags in a schedule meaning the same when a default changes.
+//! Preserves the meaning of the flags in stored schedules when a flag's default changes.
 //!
-//! Kafka clients start a new key at offset 0 by default. A schedule that does not name the start was recorded when they
-//! started at the committed offset, so new schedules always name it.
+//! By default, Kafka clients start reading a new key at offset 0. Older releases started at the committed
+//! offset, and their schedules have no `--kafka-start` flag. A schedule without that flag therefore gets the
+//! old default, and new schedules always record the flag.
 
 use super::{SpecError, TestSpec, shell};
 use crate::targets::Target;
 
 const KAFKA_START: &str = "kafka-start";
 
-/// The flags of a schedule that was read, with the defaults it was recorded under.
+/// Returns the flags of a stored schedule, with the old defaults added for options that the schedule does not
+/// name.
 pub(in crate::trial) fn flags_as_read(flags: &str) -> String {
-    // By words, because a scenario may also hold flags that only the command line knows.
+    // Search the words instead of parsing a `TestSpec`, because a scenario may also contain flags that only
+    // the CLI can parse.
     let words = shlex::split(flags).unwrap_or_default();
     let is_kafka =
         |(at, word): (usize, &String)| match word.strip_prefix("--workload").or(word.strip_prefix("-w")) {
@@ -18,14 +21,16 @@ pub(in crate::trial) fn flags_as_read(flags: &str) -> String {
             Some(name) => name.trim_start_matches('=') == "kafka",
             None => false,
         };
-    // A start that the schedule names comes later, and wins.
+    // Put the old default first. The last occurrence of a flag wins, so the schedule's own `--kafka-start`
+    // overrides it.
     match words.iter().enumerate().any(is_kafka) {
         true => format!("--{KAFKA_START} committed {flags}"),
         false => flags.to_owned(),
     }
 }
 
-/// The flags to write into a schedule, with the current defaults that would otherwise be read as the old ones.
+/// Returns the flags to write into a schedule. Defaults that have changed are written explicitly, because a
+/// reader would otherwise assume the old defaults.
 pub(in crate::trial) fn flags_to_write(flags: &str) -> String {
     match flags.parse::<TestSpec>() {
         Ok(mut spec) if spec.workload == "kafka" => {
@@ -36,7 +41,7 @@ pub(in crate::trial) fn flags_to_write(flags: &str) -> String {
     }
 }
 
-/// The test and the targets that the flags of a schedule describe.
+/// Parses the flags of a schedule into a test spec and performance targets.
 pub(crate) fn spec_of(flags: &str) -> Result<(TestSpec, Vec<Target>), SpecError> {
     #[derive(clap::Args)]
     struct Stored {

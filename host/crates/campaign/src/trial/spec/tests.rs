@@ -1,4 +1,4 @@
-//! A spec survives conversion to flags and to JSON.
+//! Tests that a spec is unchanged by a round trip through flags or JSON.
 
 use clap::{Args, Command};
 use glomers_simulator::random::Seed;
@@ -14,7 +14,8 @@ fn spec(flags: &str) -> TestSpec {
     flags.parse().unwrap_or_else(|error| panic!("{flags}: {error}"))
 }
 
-/// Valid uses of each flag. They come from the parser, so new options are covered automatically.
+/// Returns valid sample arguments for each flag. The flags are taken from the parser, so new options are
+/// covered automatically.
 fn samples() -> Vec<Vec<String>> {
     let values =
         "0|1|5|0.125|1048577|3n|1500ms|3MiB|total|a,b|-k=it's \"$x\" = é|kill,swap=a b|none|delays|n1=3|5=7|";

@@ -1,4 +1,4 @@
-//! TOML files that people write by hand.
+//! Reads hand-written TOML files, with line numbers in error messages.
 
 use std::path::Path;
 
@@ -6,7 +6,7 @@ use anyhow::{Context, Result, anyhow};
 use glomers_checker::input::read_text;
 use serde::de::DeserializeOwned;
 
-/// Reads a file. Fails with the line where it is not what it should be.
+/// Reads and deserializes a TOML file. If the content is invalid, the error gives the line number.
 pub fn read<T: DeserializeOwned>(file: &Path) -> Result<T> {
     let text = read_text(file).with_context(|| format!("cannot read {}", file.display()))?;
     toml::from_str(&text).map_err(|error| {

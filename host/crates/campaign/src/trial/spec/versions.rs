@@ -8,7 +8,7 @@ use glomers_simulator::versions::{Builds, Version};
 use super::TestSpec;
 
 impl TestSpec {
-    /// Whether nodes run other plugins than the main one, from the start or after an upgrade.
+    /// Whether any node runs a plugin other than the main plugin, either from the start or after an upgrade.
     pub fn mixes_versions(&self) -> bool {
         !self.node_plugin.is_empty() || self.upgrade().is_some()
     }
@@ -17,7 +17,8 @@ impl TestSpec {
         self.nemesis.as_ref()?.upgrade()
     }
 
-    /// Adds the other plugins that this spec names to its test. `load` compiles the plugin of a name.
+    /// Loads the additional plugin versions that this spec names, and adds them to `test`. `load` compiles
+    /// the plugin with a given name.
     pub fn load_versions(&self, test: &mut Test, load: impl Fn(&str) -> Result<Plugin>) -> Result<()> {
         let version = |name: &str| load(name).map(|plugin| Version { name: name.to_owned(), plugin });
         let (nodes, versions) = (&test.options.nodes, &mut test.variation.versions);

@@ -1,4 +1,5 @@
-//! Finds the early seeds whose runs are so expensive that a hunt should try others first.
+//! Finds the seeds at the start of a hunt whose runs are so slow to simulate that the hunt should try other
+//! seeds first.
 
 use glomers_simulator::Test;
 use glomers_simulator::random::Seed;
@@ -8,11 +9,13 @@ use super::strategies::LAST_EARLY_SEED;
 use super::usual_stretch;
 use crate::trial::Trial;
 
-/// A server is also expensive while it is idle. A second of its heartbeats costs about as much as this many operations.
+/// The cost of one second of a server's background activity, such as heartbeats, expressed as a number of
+/// operations.
 const OPERATIONS_PER_SERVER_SECOND: f64 = 10.0;
 
 impl Trial {
-    /// The seeds that a hunt from `first` should postpone, the cheapest first. They never include `first`, which the user may have chosen.
+    /// Returns the seeds that a hunt starting at seed `first` should postpone, cheapest first. `first` itself
+    /// is never postponed, because the user may have chosen it.
     pub(crate) fn expensive_seeds(&self, first: u64) -> Vec<Seed> {
         let has_cheaper_runs = self.swarm.as_ref().is_some_and(|swarm| swarm.allows_rounds(&self.test));
         let Some(least_cost) = self.subject.expensive_operations().filter(|_| has_cheaper_runs) else {
@@ -26,10 +29,12 @@ impl Trial {
         runs.into_iter().map(|(_, seed)| Seed(seed)).collect()
     }
 
-    /// The cost of a run, in operations. The few operations of rounds do not count.
+    /// Estimates the cost of a run, as a number of operations. A run with the `rounds` strategy has so few
+    /// operations that they are not counted.
     fn cost(&self, test: &Test) -> u64 {
         let mut per_second = if test.variation.rounds.is_some() { 0.0 } else { test.rate };
-        // If the user has fixed the length, it makes no run more expensive than the others.
+        // Count a server's idle cost only if the run length varies. With a fixed length, all runs have the
+        // same idle cost.
         if self.subject.has_clients()
             && self.swarm.as_ref().is_some_and(|swarm| swarm.is_free(Dimension::TimeLimit))
         {

@@ -9,10 +9,11 @@ use glomers_simulator::random::Probability;
 use super::{Parts, Swarm};
 use crate::trial::spec::{Concurrency, TestOptions, TestSpec};
 
-/// The size of the smallest cluster that a swarm chooses. A smaller cluster consists of the first nodes.
+/// The smallest cluster size that swarm testing chooses. It shrinks a cluster by keeping the first nodes, so
+/// this many nodes are always present.
 const FEWEST_NODES: usize = 3;
 
-/// Something that a swarm varies.
+/// An option, or a group of related options, that swarm testing varies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Dimension {
     Nodes,
@@ -31,10 +32,11 @@ pub(super) enum Dimension {
     SlowTimers,
 }
 
-/// Changes the fields that fix a dimension.
+/// A function that modifies every option that belongs to one dimension.
 type Change = fn(&mut TestOptions);
 
-/// The flags of each dimension. They are derived from the fields, so that the compiler notices a renamed option.
+/// The flag names of each dimension. They are found by modifying the option fields instead of being written
+/// as strings, so that renaming an option causes a compile error.
 static FLAGS: LazyLock<Vec<(Dimension, Vec<String>)>> = LazyLock::new(|| {
     let changes: [(Dimension, Change); 14] = [
         (Dimension::Nodes, |spec| {
@@ -63,12 +65,13 @@ static FLAGS: LazyLock<Vec<(Dimension, Vec<String>)>> = LazyLock::new(|| {
 });
 
 impl Swarm {
-    /// The swarm in which every flag of `spec` applies to all runs of `test`. A flag that names a node which a smaller
-    /// cluster would lack also fixes the nodes.
+    /// Creates a swarm that does not vary any option that `spec` sets. If a flag or an invariant names a node
+    /// that a smaller cluster would lack, the cluster size is fixed too.
     pub(in crate::trial) fn of(parts: Parts, spec: &TestSpec, test: &Test) -> Swarm {
         let flags = spec.to_map();
         let mut fixed: Vec<String> = flags.keys().cloned().collect();
-        // Invariants may come from a file.
+        // Also search the test's invariants for node names, because invariants from a file do not appear in
+        // the flags.
         let invariants = test.inspection.invariants.iter().map(|invariant| invariant.condition.to_string());
         let mut values = flags.values().map(ToString::to_string).chain(invariants);
         let is_optional = |word: &str| test.options.nodes.iter().skip(FEWEST_NODES).any(|node| node == word);

@@ -1,4 +1,5 @@
-//! Describes the settings that a swarm chose for one run, which its replay command does not show.
+//! Describes the options that swarm testing chose for one run. The run's replay command shows only the seed,
+//! not these options.
 
 use glomers_report::findings::counted;
 use glomers_simulator::Test;
@@ -6,7 +7,8 @@ use serde_json::Value;
 
 use crate::trial::spec::{TestSpec, argument_text};
 
-/// The settings in which `test` differs from `base`, which has only the flags of `spec`, as one line.
+/// Lists in one line the options that swarm testing changed, by comparing `test` with `base`. `base` is the
+/// unrandomized test of `spec`. Returns `None` if nothing was changed.
 pub fn randomized_settings(spec: &TestSpec, base: &Test, test: &Test) -> Option<String> {
     let fixed = settings(spec, base);
     let mut chosen = settings(spec, test);
@@ -21,18 +23,21 @@ fn settings(spec: &TestSpec, test: &Test) -> Vec<String> {
         options.shift_remove("latency-dist");
     }
     let cluster = [counted(test.options.nodes.len(), "node"), counted(test.options.concurrency, "client")];
-    // A plugin can have many settings, which would hide the latency and the faults if they came first.
+    // List the plugin's settings last. There can be many, and they would otherwise bury the latency and the
+    // faults.
     let mut options: Vec<_> = options.iter().collect();
     options.sort_by_key(|(name, _)| node_setting(name).is_some());
     cluster.into_iter().chain(options.into_iter().map(|(name, value)| describe(name, value))).collect()
 }
 
-/// The key of an option that is a plugin's setting or a program's environment variable.
+/// If the option `name` is a plugin setting or an environment variable, returns its key without the `set` or
+/// `env` prefix.
 fn node_setting(name: &str) -> Option<&str> {
     name.strip_prefix("set ").or_else(|| name.strip_prefix("env "))
 }
 
-/// Shows an option with the name of its flag and its unit. Options without a flag get a phrase.
+/// Formats an option as its flag name, value and unit. An option without a flag is described by a short
+/// phrase.
 fn describe(name: &str, value: &Value) -> String {
     if let Some(key) = node_setting(name) {
         return format!("{key}={}", text(value));
@@ -66,7 +71,8 @@ mod tests {
     use super::super::{Parts, Swarm};
     use super::*;
 
-    /// The settings and the flags of the schedule, for the first run of a hunt that `is_wanted` accepts.
+    /// Finds the first test of a hunt that `is_wanted` accepts. Returns the description of its randomized
+    /// settings, and the flags that its schedule would record.
     fn describe_run(flags: &str, is_wanted: impl Fn(&Test) -> bool) -> (String, String) {
         let mut spec: TestSpec = flags.parse().unwrap();
         crate::hunt_defaults::add_flags(&mut spec);

@@ -1,4 +1,5 @@
-//! Chooses which strategies a run uses, and configures the runs that consist of rounds.
+//! Chooses the search strategies of a run, and configures runs that use the `rounds` strategy. In such a run,
+//! one fault follows another without healing, under a sparse load.
 
 use glomers_simulator::Test;
 use glomers_simulator::nemesis::Fault;
@@ -12,42 +13,50 @@ use rand::seq::IndexedRandom;
 use super::fixed::Dimension;
 use super::{NS_PER_MS, Swarm, one_of, seldom, stretch};
 
-/// The strategies of a hunt, unless the user lists others. `timers` is left out, because the bug benchmark finds
-/// no more with it.
+/// The search strategies that a hunt uses by default. `timers` is omitted, because it finds no additional
+/// bugs in the bug benchmark.
 pub const DEFAULT_STRATEGIES: &str = "rounds,triggers,restarts,holds,continuations,overlaps,requests";
 
-/// The lengths of a long round, in milliseconds. A round should outlast the system's timeouts, which are unknown.
+/// The candidate lengths of a long round, in milliseconds. A round should outlast the nodes' timeouts. Those
+/// are unknown, so each run picks a length at random.
 const SCALES_MS: [u64; 16] =
     [300, 300, 700, 700, 700, 1_000, 1_000, 1_000, 1_000, 1_000, 1_000, 1_000, 1_000, 2_000, 2_000, 5_000];
 
-/// The seeds up to this one have more steady load, so that a short hunt tries it too.
+/// Seeds up to this value use steady load instead of rounds more often, so that even a short hunt includes
+/// steady-load runs.
 pub(super) const LAST_EARLY_SEED: u64 = 64;
 
 impl Swarm {
-    /// Whether any run may consist of rounds. Rounds have no rate and no nemesis interval, so they cannot honour those flags.
+    /// Whether any run may use rounds. Rounds are disabled if the user set `--rate` or `--nemesis-interval`,
+    /// because rounds would ignore those flags.
     pub(super) fn allows_rounds(&self, test: &Test) -> bool {
         test.strategies.contain(Strategy::Rounds)
             && self.is_free(Dimension::Rate)
             && self.is_free(Dimension::NemesisInterval)
     }
 
-    /// Whether a seed's run consists of rounds. Most do, because they cost a fraction of a run under steady load.
+    /// Whether the run of `seed` uses rounds. Most runs do, because rounds are much cheaper to simulate than
+    /// steady load.
     pub(super) fn has_rounds(&self, test: &Test, seed: Seed) -> bool {
         let is_early = seed.0 <= LAST_EARLY_SEED;
         let steady_one_in = if is_early { 4 } else { 32 };
         let is_steady = seed.stream("swarm-rounds", 0).random_range(0..steady_one_in) == 0;
-        // Timed requests take their share from both kinds of runs, which pays for their extra operations.
+        // After the early seeds, a seed that uses timed requests gets rounds even if it drew steady load.
+        // Dropping those expensive steady-load runs offsets the cost of the extra requests.
         self.allows_rounds(test) && (!is_steady || !is_early && has_timed_requests(&test.strategies, seed))
     }
 
-    /// A small cluster with enough clients for bursts, few keys, and values that are all but unique.
+    /// Configures a run with rounds: a small cluster, enough clients for bursts of requests, few keys, and
+    /// values that are almost always unique.
     pub(super) fn choose_rounds(&self, test: &mut Test, rng: &mut Stream) {
         let scale_ms = one_of(&SCALES_MS, rng) * stretch(test);
         test.variation.rounds = Some(scale_ms);
-        // A final phase costs an operation per client.
+        // Use few clients if the workload has a final phase, because that phase costs one operation per
+        // client.
         let has_final_phase =
             test.workload.begin(&test.options).is_ok_and(|workload| workload.has_final_phase());
-        // A request that a crash interrupts occupies its client until the timeout.
+        // Timed requests need an extra client, because a request that is interrupted by a crash blocks its
+        // client until it times out.
         let times_requests = has_timed_requests(&test.strategies, test.seed);
         let clients = match (has_final_phase, times_requests) {
             (true, false) => 2,
@@ -56,7 +65,8 @@ impl Swarm {
         };
         self.resize(test, one_of(&[3, 3, 3, 3, 3, 3, 3, 3, 4, 5], rng), clients);
         self.vary(Dimension::TimeLimit, test, |test| {
-            // Timed requests make a run more expensive, and their bugs do not need a long one.
+            // Shorten a run with timed requests, because it is more expensive, and the bugs that it targets
+            // appear in short runs too.
             let saved_ms = if times_requests { scale_ms } else { 0 };
             let first = (0, test.seed, rng.random_range(3 * scale_ms..6 * scale_ms) - saved_ms);
             let (from_ns, seed, length_ms) =
@@ -88,14 +98,17 @@ impl Swarm {
         self.vary(Dimension::KeyCount, test, |test| {
             test.options.flags.txn.key_count = one_of(&[1, 1, 2, 3], rng)
         });
-        // What continues a forked run.
+        // Rounds do not use these two options. They apply only if the run is forked and continues with
+        // another seed.
         (test.rate, test.nemesis_interval_ns) = (10.0, scale_ms * NS_PER_MS);
     }
 
-    /// The choices that suit any run. They have a random stream of their own, so they change no other choice.
+    /// Makes the random choices that apply to every kind of run, such as varied settings and operator
+    /// actions. They use a separate random stream, so they do not affect the other choices.
     pub(super) fn choose_variation(&self, test: &mut Test) {
         let rng = &mut test.seed.stream("swarm-variation", 0);
-        // Some code is behind several thresholds, so some runs prefer small numbers for all of them.
+        // Some code runs only when several thresholds are all low. In a third of the runs, bias every numeric
+        // setting towards small values by taking the minimum of three draws.
         let draws = one_of(&[1, 1, 3], &mut test.seed.stream("swarm-thresholds", 0));
         let mut choose = |(key, values): &(String, Vec<String>)| {
             let is_numeric = values.iter().all(|value| value.parse::<u64>().is_ok());
@@ -108,7 +121,7 @@ impl Swarm {
             && test.all_faults().has(Fault::Kill)
             && test.variation.links == LinkMode::Unordered;
         test.variation.keeps_in_flight |= rng.random_ratio(3, 4) && can_restart;
-        // Late timers are a kind of pause.
+        // Slow timers resemble a process pause, so use them only if the `pause` fault is enabled.
         let can_stall = test.strategies.contain(Strategy::Timers) && test.all_faults().has(Fault::Pause);
         if rng.random_ratio(1, 5) && can_stall && self.is_free(Dimension::SlowTimers) {
             let node = test.options.nodes.choose(rng).expect("a cluster has nodes");
@@ -118,7 +131,8 @@ impl Swarm {
     }
 }
 
-/// Keeps a random subset of the operator actions, so that frequent ones do not hide the others. One run in five has none.
+/// Keeps a random subset of the operator actions, so that frequent actions do not mask the others. One run in
+/// five has no actions at all.
 fn choose_actions(actions: &mut Vec<String>, rng: &mut Stream) {
     let (has_any, has_membership) = (rng.random_ratio(4, 5), rng.random_ratio(2, 3));
     let is_membership = |name: &str| name == ADD_NODE || name == REMOVE_NODE;

@@ -1,4 +1,5 @@
-//! Runs with a high volume of operations. Their seeds end in 999999, so that `--seed` repeats them like any other run.
+//! Configures runs with a high volume of operations. A seed that ends in 999999 selects such a run, so
+//! `--seed` reproduces it like any other run.
 
 use glomers_simulator::Test;
 use glomers_simulator::nemesis::Fault;
@@ -9,11 +10,12 @@ use super::{NS_PER_MS, Swarm, one_of, stretch};
 
 const PERIOD: u64 = 1_000_000;
 
-/// Keeps the seeds below 2^53, which every JSON parser reads exactly.
+/// The limit on the part of a high-volume seed before its last six digits. It keeps seeds below 2^53, so that
+/// every JSON parser reads them exactly.
 const MAX_PREFIX: u64 = 1 << 33;
 
 impl Swarm {
-    /// A seed with a high volume that stands for `seed`, unless the flags rule that out.
+    /// Derives a high-volume seed from `seed`. Returns `None` if the user's flags rule out high-volume runs.
     pub(in crate::trial) fn high_volume_seed(&self, test: &Test, seed: Seed) -> Option<Seed> {
         let high = Seed(seed.0 % MAX_PREFIX * PERIOD + PERIOD - 1);
         self.has_high_volume(test, high).then_some(high)
@@ -26,7 +28,8 @@ impl Swarm {
             && self.is_free(Dimension::Rate)
     }
 
-    /// Many clients on a fast network. Faults last long enough for a node to fall far behind.
+    /// Configures a run with many clients on a fast network. Its faults last long enough for a node to fall
+    /// far behind.
     pub(super) fn choose_high_volume(&self, test: &mut Test, rng: &mut Stream) {
         let factor = heavy_tail(rng, 8);
         self.resize(test, one_of(&[3, 3, 5], rng), 10 * factor as usize);
@@ -39,7 +42,8 @@ impl Swarm {
         self.vary(Dimension::NemesisInterval, test, |test| {
             test.nemesis_interval_ns = one_of(&[1_000, 2_000, 3_000], rng) * stretch(test) * NS_PER_MS;
         });
-        // Several faults at once would stop the load most of the time.
+        // Use only one kind of fault, because several kinds together would block the load for most of the
+        // run.
         let outages =
             test.faults.only(|fault| matches!(fault, Fault::Partition | Fault::Kill | Fault::Pause));
         let kinds = if outages.kinds().is_empty() { test.faults.kinds() } else { outages.kinds() };
