@@ -18,7 +18,7 @@ const PHRASES: &[(&str, &str)] = &[
     ("missing-handler", "check that the node handles"),
     ("missing-handler", "did not handle the"),
     ("missing-reply", "check that every path of that handler replies"),
-    ("missing-reply", "the calls lead back to"),
+    ("missing-reply", "nodes call each other in a cycle"),
     ("no-messages", "no node sent a message"),
     ("overwritten-update", "overwrote an update after a stale read"),
     ("overwritten-update", "lowered a count in seq-kv"),

@@ -3,8 +3,9 @@
 use std::process::ExitCode;
 
 use glomers_campaign::verdict::Verdict;
+use glomers_report::diagnosis;
 
-use super::terminal::{mark_answer, note};
+use super::terminal::{mark_answer, note, note_details};
 
 const INVALID: u8 = 1;
 const UNKNOWN: u8 = 2;
@@ -31,8 +32,12 @@ pub(super) fn of_verdict(verdict: Verdict) -> ExitCode {
 /// Prints an error to standard error, and returns `status` as the exit code.
 pub(super) fn failed(status: u8, error: &anyhow::Error) -> ExitCode {
     let text = format!("{error:#}");
+    let help = diagnosis::help_with_build(&text);
     // A compiler's errors can fill several screens.
-    mark_answer(&text, "");
+    mark_answer(&text, &help);
     note(text);
+    if !help.is_empty() {
+        note_details(help.trim_end());
+    }
     ExitCode::from(status)
 }

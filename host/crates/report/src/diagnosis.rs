@@ -1,5 +1,9 @@
-//! The short form of a failure, for the last screen: what happened, its cause, and one remedy. The operations
-//! come last, so a screen that is too small drops them first.
+//! The short form of a failure, for the last screen: what happened, its cause, and one [`remedy`]. The
+//! operations come last, so a screen that is too small drops them first.
+
+mod remedy;
+#[cfg(test)]
+mod tests;
 
 use glomers_checker::checker::Anomaly;
 use glomers_checker::history::History;
@@ -7,68 +11,93 @@ use glomers_simulator::results::Results;
 
 use super::findings::{line, operations};
 
-/// The words with which a cause introduces its own advice.
-const ADVICE: [&str; 5] = ["; check that ", ", so check that ", "; send ", "; use ", "; retry "];
+pub use self::remedy::{help, help_with_build, help_with_start};
+
+/// The words with which a cause introduces its own advice, and how many of their bytes precede that advice.
+const ADVICE: [(&str, usize); 6] = [
+    ("; check that ", 2),
+    ("; check the ", 2),
+    (", so check that ", 5),
+    ("; send ", 2),
+    ("; use ", 2),
+    ("; retry ", 2),
+];
 
 /// The words of the cause that explains all others.
 const UNHANDLED: &str = " did not handle the `";
 
+/// The words of the cause that blames the network for a lost value.
+const DROPPED: &str = " was dropped ";
+
 /// The words with which a cause describes a cycle of calls.
 const CYCLE: [&str; 3] =
-    ["the calls form a cycle", "the nodes may wait for each other", "the calls lead back to"];
+    ["the calls form a cycle", "the nodes may wait for each other", "nodes call each other in a cycle"];
 
-/// Formats the reason for a failure, its causes, and the operations involved.
+/// Formats the reason for a failure, its causes, and the operations involved. The advice of a cause is left to
+/// [`help`].
 pub fn brief(results: &Results, history: &History) -> String {
-    let (mut text, mut causes) = (line("  ", &results.reason()), results.explanation());
-    causes.sort_by_key(|cause| !cause.contains(UNHANDLED));
+    describe(&results.reason(), results, history)
+}
+
+/// Like [`brief`], in the words of the challenges, which know nodes and values, but no processes or elements.
+pub fn brief_for_challenge(results: &Results, history: &History) -> String {
+    let mut reason = results.reason().replace("Lost element: element ", "value ");
+    let Some(finding) = results.gravest() else { return describe(&reason, results, history) };
+    if finding.kind == Anomaly::ImpossibleSum {
+        reason = reason
+            .replace("Impossible counter value: ", "")
+            .replace("; the additions allow only ", ", but after all additions the counter must be ");
+    }
+    let ops = finding.op_index.into_iter().chain(finding.involved.iter().map(|part| part.op_index));
+    for process in ops.filter_map(|index| Some(history.op(index)?.process)) {
+        let Some(node) = history.node_of(process) else { continue };
+        for (old, new) in [("read by", "read of"), ("to", "by"), ("` of", "` to")] {
+            reason = reason.replace(&format!("{old} process {process} "), &format!("{new} {node} "));
+        }
+    }
+    describe(&reason, results, history)
+}
+
+fn describe(reason: &str, results: &Results, history: &History) -> String {
+    let (mut text, causes) = (line("  ", reason), causes(results));
     // The details of a crash are its stack.
     let is_crash = results.gravest().is_some_and(|finding| finding.kind == Anomaly::NodeDied);
     for (at, cause) in causes.iter().enumerate() {
-        text += &line(if at == 0 && !is_crash { "  cause: " } else { "    " }, cause);
+        text += &line(if at == 0 && !is_crash { "  cause: " } else { "    " }, split_advice(cause).0);
     }
-    // A cycle of calls is only a warning beside a wrong result, but it is worth more than the operations.
-    let mut details = results.warnings.iter().flat_map(|warning| &warning.details);
-    let cycle =
-        details.find(|it| CYCLE.iter().any(|words| it.starts_with(words)) && !causes.contains(&&***it));
+    // A cycle that does not explain the failure is still worth more than the operations.
+    let cycle = cycle_of_warning(results).into_iter().next().filter(|cycle| !causes.contains(cycle));
     text.extend(cycle.map(|it| line("  also: ", it)));
     text + &results.gravest().map(|finding| operations(&finding.involved, history)).unwrap_or_default()
 }
 
-/// The line with a remedy. It is empty if none is known, or if a cause has its own advice.
-pub fn help(results: &Results) -> String {
-    let causes = results.explanation();
-    let has_advice = causes.iter().any(|cause| ADVICE.iter().any(|words| cause.contains(words)));
-    remedy(results, &causes).filter(|_| !has_advice).map(|it| line("  help: ", it)).unwrap_or_default()
+/// The causes of a failure, the deepest first.
+fn causes(results: &Results) -> Vec<&str> {
+    let mut causes = results.explanation();
+    // A cycle of calls is only a warning beside a wrong result. It explains a lost value that the network has
+    // not dropped, because a node that waits does not store or forward it.
+    let is_lost = results.gravest().is_some_and(|finding| finding.kind == Anomaly::LostElement);
+    if is_lost && !causes.iter().any(|cause| cause.contains(DROPPED)) {
+        causes.splice(0..0, cycle_of_warning(results));
+    }
+    causes.sort_by_key(|cause| !cause.contains(UNHANDLED));
+    causes
 }
 
-/// The usual remedy for the first cause that has one, or else for the kind of failure.
-fn remedy(results: &Results, causes: &[&str]) -> Option<&'static str> {
-    let has = |words: &str| causes.iter().any(|cause| cause.contains(words));
-    Some(match results.gravest()?.kind {
-        _ if has(UNHANDLED) => "register a handler for that type of message",
-        _ if CYCLE.into_iter().any(has) => "release every lock before you call another node",
-        Anomaly::LostElement if has(" was dropped ") => {
-            "send each value again until its receiver acknowledges it"
-        }
-        Anomaly::NodeDied if results.reason().contains("no answer from") => {
-            "catch the error of that call, and call again after a timeout"
-        }
-        Anomaly::NodeDied if causes.iter().any(|it| it.starts_with("at ")) => {
-            "correct the code at the first line of that stack, or catch the error there"
-        }
-        _ if results.reason().contains("Malformed RPC response") => {
-            "reply with the type and the fields that the request expects"
-        }
-        Anomaly::DuplicateId => "make each ID from the node's name and a counter",
-        _ if has(" never replied to the ") => "reply on every path of that handler",
-        _ => return None,
-    })
+/// The cycle of calls that a warning describes, followed by the unanswered calls that lead to it.
+fn cycle_of_warning(results: &Results) -> Vec<&str> {
+    let lines = results.warnings.iter().find_map(|warning| {
+        let at = warning.details.iter().position(|it| CYCLE.iter().any(|words| it.starts_with(words)))?;
+        Some([&warning.details[at]].into_iter().chain(&warning.details[..at]))
+    });
+    lines.into_iter().flatten().map(|it| it.trim_start()).collect()
 }
 
-/// The line with a remedy for a test that cannot start for this reason. It is empty if none is known.
-pub fn help_with_start(reason: &str) -> &'static str {
-    match reason.contains("got error 10 (not-supported)") {
-        true => "  help: register a handler for that type of message\n",
-        false => "",
+/// Separates what a cause has seen from its advice. Words in a quotation, such as a line of a log, are no advice.
+fn split_advice(cause: &str) -> (&str, Option<&str>) {
+    let own = &cause[..["logged", "it replied"].iter().find_map(|it| cause.find(it)).unwrap_or(cause.len())];
+    match ADVICE.iter().filter_map(|(words, skipped)| Some((own.find(words)?, skipped))).min() {
+        Some((at, skipped)) => (&cause[..at], Some(&cause[at + skipped..])),
+        None => (cause, None),
     }
 }

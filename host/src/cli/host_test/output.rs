@@ -22,8 +22,8 @@ use glomers_simulator::{Progress, Test, log};
 use glomers_toolchains::from_here;
 use serde_json::json;
 
-use super::Arguments;
-use super::replay::next_step;
+use super::replay::{next_step, report_step};
+use super::{Arguments, misses};
 use crate::cli::terminal::{
     self, Stream, mark_answer, note, note_details, print_line, print_next_steps, print_verbatim,
     set_next_step, with_spinner,
@@ -68,34 +68,25 @@ pub(in crate::cli) fn store_and_print(
     let polling = polling::note(test, &outcome.run).filter(|_| !arguments.is_real_time());
     let description = description + &polling.map(|text| format!("  note: {text}\n")).unwrap_or_default();
     let conclusion = verdict::last_words(valid, outcome.results.doubt.as_deref());
-    let (description, conclusion) = match missed[..] {
-        [] => (description, conclusion),
-        _ if arguments.quiet || arguments.json => (description, missed_targets_line(&missed)),
-        _ => (
-            with_explanation(&description, &targets::explain(&missed, test, &outcome)),
-            missed_targets_line(&missed),
-        ),
-    };
-    let answer = match (valid, description.lines().next()) {
-        (Valid::False | Valid::Unknown, Some(title)) => {
-            let challenge =
-                arguments.challenge.as_ref().map(|id| format!("challenge {id}, ")).unwrap_or_default();
-            format!("{challenge}{title}\n{}", diagnosis::brief(&outcome.results, &outcome.run.history))
-        }
-        _ => description.clone(),
-    };
-    // The challenges speak of values.
-    let answer = if arguments.challenge.is_some() {
-        answer.replace("Lost element: element ", "value ")
-    } else {
-        answer
-    };
-    let help = diagnosis::help(&outcome.results);
     let is_brief = arguments.quiet || arguments.json;
+    let conclusion = if missed.is_empty() { conclusion } else { missed_targets_line(&missed) };
+    let explanation = if is_brief { Vec::new() } else { targets::explain(&missed, test, &outcome) };
+    let challenge = arguments.challenge.as_ref().map(|id| format!("challenge {id}, "));
+    let brief = if challenge.is_some() { diagnosis::brief_for_challenge } else { diagnosis::brief };
+    let title = challenge.unwrap_or_default() + description.lines().next().unwrap_or_default();
+    let answer = match valid {
+        _ if !missed.is_empty() => format!("{title}\n{}", misses::brief(&missed, &explanation)),
+        Valid::False | Valid::Unknown => {
+            format!("{title}\n{}", brief(&outcome.results, &outcome.run.history))
+        }
+        Valid::True => description.clone(),
+    };
+    let description = with_explanation(&description, &explanation);
+    let help = diagnosis::help(&outcome.results) + &misses::help(&missed, test, &outcome.results);
     let print_verdict = || match &aborted {
         Some(aborted) => {
             let (headline, details) = (abort::headline(aborted), abort::details(aborted));
-            let details = details + diagnosis::help_with_start(&headline);
+            let details = details + &diagnosis::help_with_start(&headline);
             mark_answer(&format!("{headline}\n{details}"), "");
             note(headline);
             if !is_brief && !details.is_empty() {
@@ -167,6 +158,8 @@ pub(in crate::cli) fn store_and_print(
             _ if arguments.shrink && !missed.is_empty() => {
                 "  note: --shrink applies to anomalies, not to missed targets\n".to_owned()
             }
+            _ if arguments.open || arguments.shrink && can_shrink => String::new(),
+            _ if valid == Valid::False || !missed.is_empty() => report_step(&kept.folder),
             _ => String::new(),
         };
         let next_steps = format!("{warnings}{}{help}{next}\n{conclusion}", stored_paths(&kept));
@@ -176,7 +169,8 @@ pub(in crate::cli) fn store_and_print(
     Ok(())
 }
 
-/// Repeats a simulated run that has failed elsewhere, and stores it. Returns the line with the next command.
+/// Repeats a simulated run that has failed elsewhere, and stores it. Returns the lines with a remedy and
+/// the next command.
 pub(in crate::cli) fn store_again(arguments: &Arguments) -> Result<Option<String>> {
     if arguments.is_real_time() {
         return Ok(None);
@@ -184,14 +178,15 @@ pub(in crate::cli) fn store_again(arguments: &Arguments) -> Result<Option<String
     let plan = arguments.plan(Goal::Test)?;
     let (trial, test) = (&plan.trial, &plan.trial.test);
     plan.keeping.prepare()?;
-    let (kept, command) = with_spinner("storing the failing run", || {
+    let (kept, help, command) = with_spinner("storing the failing run", || {
         let mut run = Campaign::new(&plan).run(test, &mut |_| {});
         let can_shrink = what_is_wrong(&run.outcome).is_some_and(|problem| why_large(&problem).is_none());
+        let help = diagnosis::help(&run.outcome.results);
         trial.look_inside(test, &mut run.outcome);
         let kept = run.store(&plan.keeping, test, test.seed, arguments.replay(test.seed), &[]);
-        (kept, if can_shrink { "shrink" } else { "debug" })
+        (kept, help, if can_shrink { "shrink" } else { "debug" })
     });
-    Ok(Some(next_step(command, &kept?.folder)))
+    Ok(Some(help + &next_step(command, &kept?.folder)))
 }
 
 /// Adds the key `schedule` to the start of a JSON object.

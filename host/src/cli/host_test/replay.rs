@@ -49,6 +49,11 @@ pub(in crate::cli) fn next_step(command: &str, folder: &Path) -> String {
     format!("  next: {HOST} {command} {}\n", quoted_path(from_here(folder)))
 }
 
+/// The line that suggests the report of a stored run, for a failure that cannot be shrunk.
+pub(super) fn report_step(folder: &Path) -> String {
+    format!("{} --open\n", next_step("report", folder).trim_end())
+}
+
 /// Resolves a path through `store/latest`, since the next run changes that link. Other paths are returned
 /// unchanged.
 fn resolve_latest(word: &str) -> Cow<'_, str> {

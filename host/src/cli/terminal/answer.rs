@@ -13,6 +13,9 @@ const HEADING: &str = "\n── summary ──";
 /// The last line of evidence that does not fit.
 const CUT: &str = "      … (the rest is above)";
 
+/// The least indentation of a finding's details.
+const DETAIL: &str = "    ";
+
 /// The rows that a summary leaves for the prompt, and for a few lines before or after it.
 const SPARE_ROWS: usize = 6;
 
@@ -76,7 +79,7 @@ pub(in crate::cli) fn print_next_steps(text: &str) -> Result<()> {
     if let (Some(answer), Some(size)) = (&mut *lock(&ANSWER), Stream::Stdout.size())
         && answer.rows + wrap::rows(&text, size.columns) >= size.rows
     {
-        text = summary(&Stream::Stdout.lay_out(&answer.finding), &text, size);
+        text = summary(&laid_out(&answer.finding), &text, size);
         answer.rows = 0;
     }
     print_escaped(&text)
@@ -90,19 +93,28 @@ pub(in crate::cli) fn repeat_answer() {
         && answer.rows >= size.rows
     {
         caveats.values_mut().for_each(|is_printed| *is_printed = false);
-        let [finding, next_step] =
-            [answer.finding, answer.next_step].map(|text| Stream::Stdout.lay_out(&text));
+        let (finding, next_step) = (laid_out(&answer.finding), Stream::Stdout.lay_out(&answer.next_step));
         let _ = Stream::Stdout.write_line(&summary(&finding, &next_step, size));
     }
     caveats.into_iter().filter(|(_, is_printed)| !is_printed).for_each(|(caveat, _)| note(caveat));
 }
 
-/// Joins wrapped texts, with as many lines of the finding as fit on the screen.
-fn summary(finding: &str, next_step: &str, size: Size) -> String {
+/// Each line of a text, wrapped.
+fn laid_out(text: &str) -> Vec<String> {
+    text.lines().map(|line| Stream::Stdout.lay_out(line)).collect()
+}
+
+/// Joins wrapped texts, with as many lines of the finding as fit on the screen. A detail is shown in full or not
+/// at all.
+fn summary(finding: &[String], next_step: &str, size: Size) -> String {
     let rows = |text: &str| wrap::rows(text, size.columns);
     let room = size.rows.saturating_sub(SPARE_ROWS + rows(HEADING) + rows(next_step));
     let (mut lines, mut used) = (vec![HEADING], 0);
-    for line in finding.lines() {
+    let parts = finding.iter().flat_map(|line| match line.starts_with(DETAIL) {
+        true => vec![line.as_str()],
+        false => line.split('\n').collect(),
+    });
+    for line in parts {
         used += rows(line).max(1);
         if used > room && lines.len() > 1 {
             lines.push(CUT);
@@ -121,9 +133,12 @@ mod tests {
     #[test]
     fn long_evidence_gives_way_to_the_verdict_and_the_next_step() {
         let size = Size { columns: 80, rows: 24 };
-        assert_eq!(summary("INVALID\nframe", "next", size), format!("{HEADING}\nINVALID\nframe\nnext"));
+        assert_eq!(
+            summary(&laid_out("INVALID\nframe"), "next", size),
+            format!("{HEADING}\nINVALID\nframe\nnext")
+        );
         for evidence in ["frame\n".repeat(100), "x".repeat(5000)] {
-            let text = summary(&format!("INVALID\n{evidence}"), "next", size);
+            let text = summary(&laid_out(&format!("INVALID\n{evidence}")), "next", size);
             assert!(wrap::rows(&text, size.columns) < size.rows, "{text}");
             assert!(text.contains("\nINVALID\n") && text.ends_with(&format!("{CUT}\nnext")), "{text}");
         }

@@ -1,12 +1,12 @@
-//! Names common mistakes that leave no trace in a log: rounded IDs, nodes that never communicate, timers
-//! without a unit, a livelock, a slow server, and a line that is too long for Go.
+//! Names common mistakes that leave no trace in a log: rounded IDs, empty reads, nodes that never communicate,
+//! timers without a unit, a livelock, a slow server, and a line that is too long for Go.
 
 use glomers_checker::checker::verdict::Finding;
 use glomers_checker::checker::{Anomaly, Valid};
 use glomers_protocol::{excerpt, is_client};
 use glomers_services as services;
 
-use super::MAX_TYPE;
+use super::{MAX_TYPE, duplicates};
 use crate::Run;
 use crate::journal::Happening;
 use crate::liveness::{may_be_late, timed_out_final_reads};
@@ -24,7 +24,8 @@ pub(super) fn find(results: &Results, finding: &Finding, nodes: &[String], run: 
     let is_stuck = matches!(finding.kind, Anomaly::NoProgress | Anomaly::NotConverged);
     let livelock = crate::livelock::warning(run).filter(|_| is_stuck).map(|warning| warning.text);
     [
-        rounded_ids(results, run),
+        rounded_ids(results, run).or_else(|| duplicates::explain(finding, run)),
+        empty_reads(finding, run),
         silence(results, finding, nodes, run),
         may_be_late(finding.kind).then(|| timed_out_final_reads(&run.history)).flatten(),
         timer,
@@ -60,6 +61,15 @@ fn rounded_ids(results: &Results, run: &Run) -> Option<String> {
          as in the `Reply` of Maelstrom's library; send them as strings"
             .to_owned()
     })
+}
+
+/// Explains a lost element in a run in which no read returned any element.
+fn empty_reads(finding: &Finding, run: &Run) -> Option<String> {
+    let mut reads = run.history.oks("read").peekable();
+    let is_empty = finding.kind == Anomaly::LostElement
+        && reads.peek().is_some()
+        && reads.all(|read| read.value.elements().is_some_and(|it| it.into_iter().next().is_none()));
+    is_empty.then(|| "every `read` returned an empty list".to_owned())
 }
 
 /// Explains a wrong result in a cluster whose nodes sent no message to each other or to a service.

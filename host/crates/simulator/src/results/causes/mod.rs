@@ -4,6 +4,7 @@
 
 mod carriers;
 mod counts;
+mod duplicates;
 mod failed_cas;
 mod hang;
 mod logged;

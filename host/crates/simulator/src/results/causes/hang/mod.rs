@@ -231,7 +231,7 @@ fn ending(chain: &Chain<'_>, run: &Run) -> Vec<String> {
             )
         } else {
             format!(
-                "the calls lead back to {node} ({cycle}); check that its `{request}` handler replies on every path, and needs no lock that is held during a call"
+                "nodes call each other in a cycle, {cycle}, and none of these calls gets a reply; check that the `{request}` handler replies on every path, and needs no lock that is held during a call"
             )
         }];
     }

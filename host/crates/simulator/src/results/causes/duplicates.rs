@@ -1,0 +1,59 @@
+//! Explains a duplicate ID by who returned it: two nodes, or one node before and after a restart, or one node twice.
+
+use glomers_checker::checker::Anomaly;
+use glomers_checker::checker::verdict::{Finding, seconds};
+use glomers_checker::history::{History, Op};
+use glomers_protocol::is_client;
+
+use super::could_always_reply;
+use crate::Run;
+use crate::journal::Happening;
+
+/// How many equal IDs in a row show that two nodes follow the same sequence.
+const SEQUENCE: usize = 3;
+
+/// Describes the first two uses of the ID in `finding`. `None` for any other finding.
+pub(super) fn explain(finding: &Finding, run: &Run) -> Option<String> {
+    let history = &run.history;
+    let [first, second, ..] = &finding.involved[..] else { return None };
+    (finding.kind == Anomaly::DuplicateId).then_some(())?;
+    let (first, second) = (history.op(first.op_index)?, history.op(second.op_index)?);
+    let (node, other) = (history.node_of(first.process)?, history.node_of(second.process)?);
+    if node != other {
+        return Some(of_two_nodes(node, other, history));
+    }
+    match restart_ns(node, &first, &second, run) {
+        Some(time_ns) => {
+            Some(format!("{node} was restarted at {}, and then returned an earlier ID", seconds(time_ns)))
+        }
+        None => could_always_reply(run).then(|| format!("{node} repeated its own ID, without a restart")),
+    }
+}
+
+fn of_two_nodes(node: &str, other: &str, history: &History) -> String {
+    let first_ids = |node| {
+        let own = history.oks("generate").filter(|op| history.node_of(op.process) == Some(node));
+        Vec::from_iter(own.take(SEQUENCE).map(|op| &op.value))
+    };
+    let ids = first_ids(node);
+    if ids.len() == SEQUENCE && ids == first_ids(other) {
+        let ids = Vec::from_iter(ids.iter().map(|id| id.told().to_string())).join(", ");
+        format!("{node} and {other} generate the same sequence of IDs: both began with {ids}")
+    } else {
+        format!("{node} and {other} both generated this ID, so it does not tell the nodes apart")
+    }
+}
+
+/// When a node received `init` again between two operations, since the load began.
+fn restart_ns(node: &str, first: &Op, second: &Op, run: &Run) -> Option<u64> {
+    let journal = &run.journal;
+    let span = run.load_began_ns + first.time_ns + 1..=run.load_began_ns + second.time_ns;
+    let restart = journal.moments().find(|moment| {
+        let (src, dest) = journal.ends(moment.message);
+        span.contains(&moment.time_ns)
+            && moment.happening == Happening::Received
+            && (is_client(src), dest) == (true, node)
+            && journal.kind(moment.message) == "init"
+    })?;
+    Some(restart.time_ns - run.load_began_ns)
+}
