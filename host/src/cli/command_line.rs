@@ -2,7 +2,9 @@
 //! repeated flags, Jepsen's flags for remote machines, and node arguments without `--`.
 
 use clap::{Arg, ArgAction, Command, Error, FromArgMatches};
-use glomers_protocol::with_command_name;
+use glomers_campaign::trial::spec::shell::quoted;
+use glomers_grading::list::CHALLENGES;
+use glomers_protocol::{HOST, with_command_name};
 
 use super::terminal::note;
 use super::{Arguments, advice, command_name};
@@ -12,6 +14,9 @@ const NODE_ARGUMENTS: &str = "program_arguments";
 
 /// The flags that name a node program.
 const PROGRAM_FLAGS: [&str; 2] = ["--bin", "--program"];
+
+/// The flag that names a challenge where a bare word would be an argument of the node.
+const CHALLENGE_FLAG: &str = "--challenge";
 
 /// Flags that Maelstrom inherits from Jepsen and that have no effect here, and whether each takes a value.
 const JEPSEN_FLAGS: [(&str, bool); 7] = [
@@ -40,7 +45,7 @@ pub(super) fn parse() -> Result<Arguments, Error> {
     }
     let matches = command.try_get_matches_from_mut(std::env::args_os())?;
     if let Some(given) = test.and_then(|name| matches.subcommand_matches(name)) {
-        advice::dropped_faults(&words).into_iter().for_each(note);
+        advice::dropped_faults(&words).into_iter().chain(challenge_as_argument(&words)).for_each(note);
         for (flag, _) in JEPSEN_FLAGS.into_iter().filter(|(flag, _)| given.contains_id(flag)) {
             note(format_args!("--{flag} is ignored: it is a Jepsen option that has no effect here"));
         }
@@ -80,14 +85,29 @@ fn with_maelstrom_syntax(test: Command, words: &[String]) -> Command {
     // Jepsen replaces the list when the flag is repeated, and allows spaces after the commas.
     let trimmed = |name: &str| Ok::<_, Error>(name.trim_start().to_owned());
     let test = test.args(jepsen).mut_arg("nodes", |nodes| nodes.action(ArgAction::Set).value_parser(trimmed));
-    let has_program = PROGRAM_FLAGS.iter().any(|flag| advice::value_of(words, flag).is_some());
     // A flag pasted with a typographic dash must stay an error, and not become an argument of the node.
     let has_dash = words.iter().any(|word| advice::with_hyphens(word).is_some());
-    if has_program && !has_dash {
-        // Every other word is then an argument of the node.
-        let test = test.mut_arg("challenge", |challenge| challenge.long("challenge").hide(true));
-        test.mut_arg(NODE_ARGUMENTS, |arguments| arguments.last(false))
-    } else {
-        test
-    }
+    // Every other word is then an argument of the node.
+    let takes_words = has_program(words) && !has_dash;
+    let is_flag = takes_words || advice::value_of(words, CHALLENGE_FLAG).is_some();
+    let test = test.mut_arg("challenge", |it| if is_flag { it.long("challenge").hide(true) } else { it });
+    if takes_words { test.mut_arg(NODE_ARGUMENTS, |arguments| arguments.last(false)) } else { test }
+}
+
+fn has_program(words: &[String]) -> bool {
+    PROGRAM_FLAGS.iter().any(|flag| advice::value_of(words, flag).is_some())
+}
+
+/// A warning if the word after the subcommand names a challenge, but is an argument of the node.
+fn challenge_as_argument(words: &[String]) -> Option<String> {
+    let id = words.get(1).filter(|word| CHALLENGES.iter().any(|challenge| challenge.id == *word))?;
+    (has_program(words) && advice::value_of(words, CHALLENGE_FLAG).is_none()).then(|| {
+        let mut command =
+            Vec::from_iter(std::env::args_os().skip(1).map(|word| quoted(&word.to_string_lossy())));
+        command.insert(1, CHALLENGE_FLAG.to_owned());
+        format!(
+            "warning: `{id}` is passed to the program as an argument; to test challenge {id}, run: {HOST} {}",
+            command.join(" ")
+        )
+    })
 }

@@ -1,14 +1,31 @@
 //! Finds a project's solutions for the commands that run one test, without building anything.
 
-use std::path::Path;
+use std::env;
+use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 use glomers_campaign::project_file;
 use glomers_simulator::rejection::ProtocolViolations;
 
-use crate::discovery::Discovery;
+use crate::discovery::{self, Discovery};
 use crate::list::Challenge;
 use crate::{Invocation, Solution, pins};
+
+/// The nearest directory with a `host.toml`, from the working directory upwards.
+pub fn enclosing() -> Option<PathBuf> {
+    let general = [env::home_dir(), Some(env::temp_dir()), Some("/tmp".into())].into_iter().flatten();
+    nearest(&dunce::canonicalize(".").ok()?, &Vec::from_iter(general.flat_map(dunce::canonicalize)))
+}
+
+/// The search stays in a repository, and below the `general` directories, whose projects are unrelated.
+fn nearest(start: &Path, general: &[PathBuf]) -> Option<PathBuf> {
+    let repository = discovery::repository_of(start);
+    let is_related = |directory: &&Path| {
+        repository.is_none_or(|root| directory.starts_with(root))
+            && (*directory == start || !general.iter().any(|general| general.starts_with(directory)))
+    };
+    start.ancestors().take_while(is_related).find(|it| it.join(project_file::NAME).is_file()).map(Path::to_owned)
+}
 
 /// The solutions that the `host.toml` in `directory` pins, each with its challenge.
 pub fn pinned(directory: &Path) -> Result<Vec<(&'static Challenge, Solution)>> {
@@ -38,4 +55,24 @@ pub fn main_test(challenge: &Challenge, solution: &Solution) -> Invocation {
     let mut spec = if solution.is_native() { challenge.exact_spec() } else { challenge.spec() };
     spec.protocol_violations = Some(ProtocolViolations::Fail);
     Invocation { targets: challenge.targets.to_vec(), ..solution.test(spec) }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use super::*;
+
+    #[test]
+    fn the_search_for_a_project_ends_at_a_repository_and_at_a_general_directory() {
+        let place = tempfile::tempdir().unwrap();
+        let (root, inner) = (place.path().to_owned(), place.path().join("a/b"));
+        fs::create_dir_all(&inner).unwrap();
+        fs::write(root.join(project_file::NAME), "").unwrap();
+        assert_eq!(nearest(&inner, &[]).as_ref(), Some(&root));
+        assert_eq!(nearest(&inner, std::slice::from_ref(&root)), None);
+        assert_eq!(nearest(&root, std::slice::from_ref(&root)).as_ref(), Some(&root));
+        fs::create_dir(root.join("a/.git")).unwrap();
+        assert_eq!(nearest(&inner, &[]), None);
+    }
 }

@@ -54,19 +54,29 @@ impl Selection {
     /// Selects and builds the solutions of the `requested` challenges, or of all challenges if there are
     /// none.
     pub fn of(origin: &Origin, requested: &[&'static Challenge], work: Work<'_>) -> Result<Selection> {
-        Selection::of_own(origin, requested, work)?.map_or_else(|| bundled(requested, work), Ok)
+        Selection::find(origin, None, requested, work)?.map_or_else(|| bundled(requested, work), Ok)
     }
 
-    /// Like [`Selection::of`], but returns `None` instead of falling back to the bundled plugins.
+    /// Like [`Selection::of`], but returns `None` instead of falling back to the bundled plugins. Outside a
+    /// repository, it also searches the project around the working directory.
     pub fn of_own(
         origin: &Origin,
+        requested: &[&'static Challenge],
+        work: Work<'_>,
+    ) -> Result<Option<Selection>> {
+        Selection::find(origin, crate::project::enclosing().as_deref(), requested, work)
+    }
+
+    fn find(
+        origin: &Origin,
+        project: Option<&Path>,
         requested: &[&'static Challenge],
         work: Work<'_>,
     ) -> Result<Option<Selection>> {
         match origin {
             Origin::Bundled => Ok(None),
             Origin::Given(solutions) => given(solutions, requested, work).map(Some),
-            Origin::Repository => repository(requested, work),
+            Origin::Repository => repository(project, requested, work),
         }
     }
 
@@ -192,8 +202,8 @@ fn expanded(solution: &Solution, frontend: &dyn Frontend) -> Result<Vec<Candidat
 }
 
 /// Selects solutions from the working directory or its repository. Returns `None` if the directory has no
-/// source code and the repository has no solution.
-fn repository(requested: &[&'static Challenge], work: Work<'_>) -> Result<Option<Selection>> {
+/// source code and the repository has no solution. Without a repository, `project` takes its place.
+fn repository(project: Option<&Path>, requested: &[&'static Challenge], work: Work<'_>) -> Result<Option<Selection>> {
     let here = dunce::canonicalize(".")?;
     if is_host_checkout(&here) {
         return Ok(None);
@@ -201,7 +211,7 @@ fn repository(requested: &[&'static Challenge], work: Work<'_>) -> Result<Option
     let mut found = search(&here)?;
     // From a subdirectory such as `docs`, search the enclosing repository too. Skip the home directory, which
     // may be a dotfiles repository.
-    let repository = discovery::repository_of(&here);
+    let repository = discovery::repository_of(&here).or(project.filter(|_| !has_solution(&found)));
     let is_project = |root: &&Path| {
         *root != here && !is_host_checkout(root) && std::env::home_dir().as_deref() != Some(*root)
     };

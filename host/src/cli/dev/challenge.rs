@@ -12,19 +12,17 @@ use glomers_toolchains::program::Variant;
 use super::project::TestEntry;
 use super::{Arguments, Round, Task};
 use crate::cli::challenges::{self, grade_own};
-use crate::cli::host_test;
 use crate::cli::terminal::{note, print_line, with_spinner};
+use crate::cli::{host_test, project_test};
 
 /// The challenges that the command line selects, if any. A name such as `3c` means a directory instead if
-/// that exists and has tests to run. Without a name, the challenges come from `host.toml`, unless it lists
-/// tests.
-pub(super) fn requested(arguments: &Arguments) -> Option<Vec<&'static Challenge>> {
-    let file = ProjectFile::read(&arguments.path.join(project_file::NAME)).unwrap_or_default();
-    let has_tests = file.tests.is_some() || !arguments.workloads.is_empty();
-    let mut challenges: Vec<_> = list::named(arguments.path.to_str()?).collect();
-    if arguments.path.as_os_str() == "." {
-        challenges.extend(file.challenges.keys().flat_map(|name| list::named(name)));
-    }
+/// that exists and has tests to run. Without a name, the challenges are the project's if `takes_project` is set.
+pub(super) fn requested(arguments: &Arguments, takes_project: bool) -> Option<Vec<&'static Challenge>> {
+    let has_tests = has_tests(&arguments.path) || !arguments.workloads.is_empty();
+    let challenges = match takes_project {
+        true => project_test::challenges_here(),
+        false => list::named(arguments.path.to_str()?).collect(),
+    };
     (!(challenges.is_empty() || has_tests && arguments.path.is_dir())).then_some(challenges)
 }
 
@@ -46,7 +44,7 @@ impl Grading {
             arguments.workloads.is_empty() && arguments.flags.is_empty(),
             "a challenge has fixed flags; for your own, omit the challenge: {HOST} dev -w WORKLOAD -- FLAGS"
         );
-        let here = dunce::canonicalize(".")?;
+        let here = dunce::canonicalize(project_test::directory())?;
         let program = arguments.program.as_deref().and_then(|path| Some(Variant::find(path).ok()?.source));
         // Watch the whole project, because a package may import others from anywhere in it.
         let sources = glomers_toolchains::program::project_of(program.as_deref().unwrap_or(&here));
@@ -56,6 +54,17 @@ impl Grading {
 
 impl Task for Grading {
     type Results = Summary;
+
+    fn choice(&self, _: &Arguments) -> String {
+        let mut ids = Vec::from_iter(self.challenges.iter().map(|challenge| challenge.id));
+        ids.sort_unstable();
+        ids.dedup();
+        match ids[..] {
+            [] => "every challenge that has a solution".to_owned(),
+            [id] => format!("challenge {id}"),
+            _ => format!("challenges {}", ids.join(", ")),
+        }
+    }
 
     fn locate(&mut self, _: &Arguments) -> (PathBuf, Vec<PathBuf>) {
         (self.sources.clone(), self.files.clone())

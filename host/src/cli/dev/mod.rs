@@ -27,7 +27,7 @@ use self::round::{Explanation, PendingRecording, Rounds, SelectedRun};
 use self::test_list::TestList;
 use super::build_log::{self, BuildLog};
 use super::terminal::{clear_screen, mark_answer, print_line, repeat_answer, with_spinner};
-use super::{plugin, program, report};
+use super::{plugin, program, project_test, report};
 
 /// More warnings would push a failure off the screen.
 const MAX_WARNINGS: usize = 3;
@@ -87,10 +87,12 @@ pub(super) struct Arguments {
 }
 
 pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
-    match challenge::requested(arguments) {
+    let plugins = plugins_of_repository(arguments);
+    let project = project_directory(arguments).filter(|_| plugins.is_empty());
+    match challenge::requested(arguments, project.is_some()) {
         Some(challenges) => watch(arguments, Grading::new(arguments, challenges)?),
-        None => match &plugins_of_repository(arguments)[..] {
-            [] => watch(arguments, TestList::find(&arguments.path, arguments)?),
+        None => match &plugins[..] {
+            [] => watch(arguments, TestList::find(project.as_ref().unwrap_or(&arguments.path), arguments)?),
             [only] if !arguments.workloads.is_empty() || challenge::has_tests(only) => {
                 watch(arguments, TestList::find(only, arguments)?)
             }
@@ -103,6 +105,19 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
             _ => watch(arguments, Grading::new(arguments, Vec::new())?),
         },
     }
+}
+
+/// The project that chooses the tests, unless the command line names a path. The project above a subdirectory
+/// counts only if the command has no code to test without it.
+fn project_directory(arguments: &Arguments) -> Option<PathBuf> {
+    let (here, project) = (Path::new("."), project_test::directory());
+    let is_code = || {
+        let has_tests = !arguments.workloads.is_empty() || project_test::challenges_here().is_empty();
+        let is_source =
+            || glomers_toolchains::is_project(here) || glomers_toolchains::program::is_program(here);
+        arguments.program.is_some() || has_tests && is_source()
+    };
+    (arguments.path.as_os_str() == "." && (project == here || !is_code())).then_some(project)
 }
 
 /// The plugins below the working directory, unless the user has chosen something else to test.
@@ -123,6 +138,9 @@ fn plugins_of_repository(arguments: &Arguments) -> Vec<PathBuf> {
 /// What each round builds and tests.
 trait Task {
     type Results;
+
+    /// Says what is tested.
+    fn choice(&self, arguments: &Arguments) -> String;
 
     /// The source directory, and any other files to watch.
     fn locate(&mut self, arguments: &Arguments) -> (PathBuf, Vec<PathBuf>);
@@ -181,6 +199,7 @@ impl Round<'_> {
         self.changes.follow(&inputs);
         let Some(tested) = tested.transpose().filter(|_| !self.interrupt.is_pending()) else { return Ok(()) };
         clear_screen();
+        print_line(&project_test::announcement(&task.choice(self.arguments)))?;
         let printed = tested.and_then(|results| task.print(self, results));
         if self.interrupt.is_pending() {
             return Ok(());

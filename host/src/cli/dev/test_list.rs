@@ -49,6 +49,16 @@ impl TestList {
 impl Task for TestList {
     type Results = Results;
 
+    fn choice(&self, arguments: &Arguments) -> String {
+        let tests = match arguments.workloads.join(", ") {
+            names if names.is_empty() => {
+                format!("the tests in {}", from_here(&self.dir.join(project_file::NAME)))
+            }
+            names => format!("the workload {names}"),
+        };
+        format!("{} with {tests}", self.subject.name)
+    }
+
     fn locate(&mut self, arguments: &Arguments) -> (PathBuf, Vec<PathBuf>) {
         // Resolve the path again, since a symbolic link may have changed. If the sources are missing, the
         // build reports that.

@@ -77,6 +77,7 @@ pub(super) const PAGES: &[Page] = &[
     ]),
     Page::new("shell", &[
         ("Run the project in this directory, and swap after each save", "host shell"),
+        ("Run your solution to challenge 3c", "host shell 3c"),
         ("Try a bundled plugin", "host shell -w g-counter --plugin g-counter"),
     ])
     .common(&["workload", "plugin", "node-count", "latency", "set", "seed"])

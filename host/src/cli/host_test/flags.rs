@@ -36,6 +36,8 @@ pub(in crate::cli) struct Arguments {
     ///
     /// Other flags override the challenge's. Without a challenge and without code, the test is the first one in
     /// host.toml, or else the challenge that this file pins.
+    ///
+    /// With --program or --bin, write `--challenge 3c`, because every other word is an argument of the program.
     #[arg(value_name = "CHALLENGE", value_parser = challenge, conflicts_with = "schedule")]
     pub challenge: Option<String>,
 
@@ -65,7 +67,8 @@ pub(in crate::cli) struct Arguments {
     pub recorded: Option<PathBuf>,
 }
 
-fn challenge(word: &str) -> Result<String, String> {
+/// Parses the name of a challenge.
+pub(in crate::cli) fn challenge(word: &str) -> Result<String, String> {
     match glomers_grading::list::named(word).next() {
         Some(_) => Ok(word.to_owned()),
         None => Err(

@@ -26,7 +26,7 @@ use super::junit::{Case, Report};
 use super::status::{self, BAD_ARGUMENTS, INTERNAL_ERROR};
 use super::terminal::print_line;
 
-pub(super) use self::flags::Arguments;
+pub(super) use self::flags::{Arguments, challenge};
 
 /// The name of the JUnit test suite.
 const SUITE: &str = "host test";

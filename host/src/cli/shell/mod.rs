@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::sync::mpsc::SyncSender;
 use std::{fs, thread};
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, bail};
 use clap::Args;
 use glomers_campaign::Request;
 use glomers_campaign::project_file;
@@ -45,9 +45,13 @@ const WORKLOAD_HELP: &str = "Workload for `load` and the verdict; by default, th
 #[command(mut_arg("rate", |flag| flag.hide_default_value(true).help("Start with this `load`").long_help(None)))]
 #[command(mut_arg("node_count", |flag| flag.help("Number of nodes, from n0 on; by default, n1 to n3").long_help(None)))]
 pub(super) struct Arguments {
-    /// Plugin to run: a name, a directory or a component.
-    #[arg(long, value_name = "FILE", default_value = ".")]
-    plugin: String,
+    /// Take the plugin, the workload and the settings of this challenge, such as `3c`.
+    #[arg(value_name = "CHALLENGE", value_parser = host_test::challenge)]
+    challenge: Option<String>,
+
+    /// Plugin to run: a name, a directory or a component; by default, the project's.
+    #[arg(long, value_name = "FILE")]
+    plugin: Option<String>,
 
     /// Seed for all random choices.
     #[arg(long, value_name = "N")]
@@ -70,13 +74,17 @@ pub(super) struct Arguments {
 }
 
 pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
-    let project = plugin::locate(&arguments.plugin)?.path().to_owned();
+    let (plugin, origin) = arguments.subject()?;
     let scratch = tempfile::tempdir().context("cannot create a temporary directory")?;
-    let configuration =
-        Configuration { arguments: arguments.clone(), project, scratch: scratch.path().to_owned() };
+    let configuration = Configuration {
+        arguments: arguments.clone(),
+        plugin: plugin.clone(),
+        origin,
+        scratch: scratch.path().to_owned(),
+    };
     let (text, shell) = (configuration.text(), configuration.shell(true)?);
     let builder = Builder { nodes: shell.nodes.len(), scratch: scratch.path().to_owned() };
-    let (first, inputs) = builder.build(&arguments.plugin);
+    let (first, inputs) = builder.build(&plugin);
     let first = if terminal::has_keyboard() {
         first.inspect_err(|error| terminal::note(format_args!("{error:#}"))).ok()
     } else {
@@ -85,7 +93,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
     let verdicts = Arc::new(Verdicts::default());
     let (console, events) =
         Stdio::open(builder.clone(), &shell.nodes, &arguments.store, Arc::clone(&verdicts))?;
-    builder.watch(arguments.plugin.clone(), inputs, events.clone());
+    builder.watch(plugin, inputs, events.clone());
     thread::spawn(move || configuration.watch(text, &events));
     let shared = Arc::clone(&verdicts);
     let conclude: Concluder = Arc::new(move |conclusion, is_previous| shared.add(conclusion, is_previous));
@@ -93,39 +101,90 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
     Ok(if is_complete { verdicts.status() } else { status::INTERRUPTED.into() })
 }
 
+impl Arguments {
+    /// The plugin to run, and where its workload comes from.
+    fn subject(&self) -> Result<(String, Origin)> {
+        let typed = self.plugin.as_deref().unwrap_or(".");
+        let located = match (&self.challenge, plugin::locate(typed)) {
+            (None, Ok(found)) => return Ok((typed.to_owned(), Origin::Plugin(found.path().to_owned()))),
+            (_, located) => located,
+        };
+        let (test, origin) = (self.project_test()?, Origin::Project(project_test::directory()));
+        match test.filter(|_| self.plugin.is_none()) {
+            Some(test) => match &test.flags.plugin {
+                Some(plugin) => Ok((plugin.clone(), origin)),
+                None if self.challenge.is_none() => located.map(|_| (typed.to_owned(), origin)),
+                None => bail!(
+                    "a shell runs only plugins, and the solution of {} is a program; pass --plugin",
+                    test.title()
+                ),
+            },
+            None => located.map(|_| (typed.to_owned(), origin)),
+        }
+    }
+
+    fn project_test(&self) -> Result<Option<ProjectTest>> {
+        let mut typed = host_test::Arguments {
+            challenge: self.challenge.clone(),
+            spec: self.spec.clone(),
+            ..Default::default()
+        };
+        typed.plugin.clone_from(&self.plugin);
+        project_test::choose(&typed, project_test::Command::Shell)
+    }
+}
+
+/// The directory whose `host.toml` has a shell's workload.
+enum Origin {
+    /// That of the plugin. The shell takes the first test of that plugin.
+    Plugin(PathBuf),
+    /// That of the project. The shell takes the test that `host test` would run.
+    Project(PathBuf),
+}
+
 /// The sources of a shell's options.
 struct Configuration {
     arguments: Arguments,
-    project: PathBuf,
+    plugin: String,
+    origin: Origin,
     scratch: PathBuf,
 }
 
 impl Configuration {
     fn shell(&self, is_first: bool) -> Result<Shell> {
-        let Arguments { plugin, seed, store, log_level, no_report, spec } = &self.arguments;
-        let defaults = (!spec.is_set("workload")).then(|| project_workload(&self.project)).transpose()?;
-        let (mut defaults, title) = defaults.unwrap_or_default();
-        if ["node-count", "nodes", "node", "nodes-file"].iter().any(|flag| spec.is_set(flag)) {
+        let Arguments { seed, store, log_level, no_report, spec: typed, .. } = &self.arguments;
+        let test = match &self.origin {
+            Origin::Plugin(_) if typed.is_set("workload") => None,
+            Origin::Plugin(directory) => own_test(directory)?,
+            Origin::Project(_) => self.arguments.project_test()?,
+        };
+        let mut defaults = test.as_ref().map(defaults_of).transpose()?.unwrap_or_default();
+        if project_test::has_nodes(typed) {
             defaults.nodes.clear();
         }
-        let spec = defaults.overlay(spec)?;
-        if let Some(title) = title.filter(|_| is_first) {
-            terminal::note_details(&format!("the workload is that of {title}: {defaults:#}"));
+        let spec = defaults.overlay(typed)?;
+        if let Some(test) = test.filter(|_| is_first) {
+            project_test::announce(&format!("{}: {spec:#} --plugin {}", test.title(), quoted(&self.plugin)));
         }
-        let mut request = Request::new(Arc::new(PluginSource(plugin.clone())), spec, store);
+        let mut request = Request::new(Arc::new(PluginSource(self.plugin.clone())), spec, store);
         (request.seed, request.log_level, request.has_report) = (*seed, (*log_level).into(), !no_report);
         // Loading a workload may build it.
         let _turn = terminal::lock(&builder::BUILDING);
         Shell::new(request, &self.scratch, &host_test::Arguments::default())
     }
 
+    fn file(&self) -> PathBuf {
+        let (Origin::Plugin(directory) | Origin::Project(directory)) = &self.origin;
+        directory.join(project_file::NAME)
+    }
+
     fn text(&self) -> Option<Vec<u8>> {
-        fs::read(self.project.join(project_file::NAME)).ok()
+        fs::read(self.file()).ok()
     }
 
     /// Sends new options whenever the project's file no longer has the `text` that was read last.
     fn watch(&self, mut text: Option<Vec<u8>>, events: &SyncSender<Result<Input>>) -> Option<()> {
-        let (file, mut stamp) = (self.project.join(project_file::NAME), None);
+        let (file, mut stamp) = (self.file(), None);
         loop {
             stamp = watch::until(|_| Some(Stamp::of(&file)).filter(|current| *current != stamp));
             thread::sleep(DEBOUNCE);
@@ -136,15 +195,19 @@ impl Configuration {
     }
 }
 
-/// The workload of the project's test with its options and the plugin's settings, and that test's title. A
-/// challenge for one node also keeps that count.
-fn project_workload(project: &Path) -> Result<(TestSpec, Option<String>)> {
+/// The first test in a plugin's directory that runs this plugin.
+fn own_test(project: &Path) -> Result<Option<ProjectTest>> {
     let is_own = |test: &ProjectTest| {
         let code = test.flags.plugin.as_ref().and_then(|plugin| dunce::canonicalize(plugin).ok());
         test.challenge.is_none() || code == dunce::canonicalize(project).ok()
     };
     let tests = if project.is_dir() { project_test::choices(project)? } else { Vec::new() };
-    let Some(test) = tests.into_iter().find(is_own) else { return Ok(Default::default()) };
+    Ok(tests.into_iter().find(is_own))
+}
+
+/// The workload of a test with its options, and the plugin's settings. A challenge for one node also keeps that
+/// count.
+fn defaults_of(test: &ProjectTest) -> Result<TestSpec> {
     let spec = &test.flags.spec;
     let mut defaults: TestSpec = format!("-w {}", quoted(&spec.workload)).parse()?;
     (defaults.settings, defaults.workload_flags) = (spec.settings.clone(), spec.workload_flags.clone());
@@ -152,7 +215,7 @@ fn project_workload(project: &Path) -> Result<(TestSpec, Option<String>)> {
     if test.challenge.is_some() && spec.node_count == Some(1) {
         defaults.nodes = vec!["n1".to_owned()];
     }
-    Ok((defaults, Some(test.title())))
+    Ok(defaults)
 }
 
 #[cfg(test)]
@@ -164,8 +227,8 @@ mod tests {
         let workload = |text: &str| {
             let project = tempfile::tempdir().unwrap();
             std::fs::write(project.path().join(project_file::NAME), text).unwrap();
-            let (spec, _) = project_workload(project.path()).unwrap();
-            spec.is_set("workload").then(|| (spec.workload.clone(), spec.settings.len()))
+            let spec = defaults_of(&own_test(project.path()).unwrap()?).unwrap();
+            Some((spec.workload.clone(), spec.settings.len()))
         };
         let challenges = "[challenges]\n1 = { plugin = 'other' }\n3c = { plugin = '.', set = { a = 'b c' } }";
         assert_eq!(workload(challenges), Some(("broadcast".to_owned(), 1)));
