@@ -2,11 +2,12 @@
 //! 80 by 24. After a deliberate change, `SNAPSHOTS=overwrite` updates them; review the difference.
 
 use std::fs;
+use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 
-use glomers_test_support::process::PATIENCE;
+use glomers_test_support::process::{PATIENCE, eventually};
 use glomers_test_support::root;
-use glomers_test_support::terminal::{Screen, Terminal};
+use glomers_test_support::terminal::{CTRL_C, Screen, Terminal, unwrapped};
 use glomers_test_support::tools::with_language;
 use snapbox::{Data, assert_data_eq};
 use tempfile::TempDir;
@@ -16,7 +17,7 @@ use super::support::host_ok;
 struct Project {
     terminal: Terminal,
     directory: PathBuf,
-    _place: TempDir,
+    place: TempDir,
 }
 
 impl Project {
@@ -25,7 +26,7 @@ impl Project {
         let place = tempfile::tempdir_in("/tmp").unwrap();
         host_ok(place.path(), &["new", "mine", "--challenge", challenge, "--plugin", "--lang", language]);
         let directory = place.path().join("mine");
-        Project { terminal: Terminal::open(&directory).with_patience(PATIENCE), directory, _place: place }
+        Project { terminal: Terminal::open(&directory).with_patience(PATIENCE), directory, place }
     }
 
     fn with_bug(challenge: &str, bug: &str) -> Project {
@@ -61,17 +62,82 @@ impl Project {
         assert_data_eq!(String::from_iter(text.lines().map(steady)), Data::read_from(&file, None));
     }
 
-    /// Runs each command that a screen offers. A replay must fail again, and all must run this project.
-    fn follow(&mut self, screen: &Screen, status: i32) {
-        let commands = |label| screen.last.lines().filter_map(move |line| Some(line.split_once(label)?.1));
-        for (command, status) in
-            commands("replay: ").map(|it| (it, status)).chain(commands("next: ").map(|it| (it, 0)))
-        {
-            let budget = if command.contains(" shrink ") { " --budget 2s" } else { "" };
-            let result = self.run(&format!("{command}{budget} < /dev/null"), status);
-            assert!(!result.all.contains("(bundled)"), "{}", result.all);
+    /// Runs every `host` command on a screen, and checks that it gives the promised result for this project's code.
+    /// Returns their number.
+    fn follow(&mut self, screen: &Screen) -> usize {
+        let commands = commands_on(&screen.last);
+        let tested = format!("tested: {}", self.directory.display());
+        for command in &commands {
+            match Vec::from_iter(command.split(' '))[1..] {
+                ["test", ..] => {
+                    let again = self.run(command, screen.status.unwrap());
+                    assert!(
+                        unwrapped(&again.all).replace("./old.wasm, ", "").contains(&tested),
+                        "{}",
+                        again.all
+                    );
+                    assert_eq!(verdict_of(&again), verdict_of(screen));
+                }
+                ["shrink", run] => {
+                    let shrunk = self.run(&format!("{command} --budget 2s"), 0);
+                    assert!(
+                        shrunk.all.contains("INVALID") && !shrunk.all.contains("(bundled)"),
+                        "{}",
+                        shrunk.all
+                    );
+                    self.assert_is_own(run);
+                }
+                ["report", run, "--open"] => {
+                    let opened = self.open_in_browser(command);
+                    assert!(opened.ends_with(&format!("{run}/report.html")), "{opened}");
+                    self.assert_is_own(run);
+                }
+                _ => panic!("this test does not know what `{command}` promises"),
+            }
         }
+        commands.len()
     }
+
+    /// Fails unless a stored run is one of this project's plugin.
+    fn assert_is_own(&self, run: &str) {
+        let about = fs::read_to_string(self.directory.join(run).join("test.json")).unwrap();
+        assert!(about.contains("--plugin . "), "{about}");
+    }
+
+    /// Runs a command with a browser that only notes the page, and returns that page.
+    fn open_in_browser(&mut self, command: &str) -> String {
+        let (tools, page) = (self.place.path(), self.place.path().join("page"));
+        for opener in ["xdg-open", "open"].map(|name| tools.join(name)) {
+            fs::write(&opener, format!("#!/bin/sh\necho \"$1\" > {}\n", page.display())).unwrap();
+            fs::set_permissions(opener, fs::Permissions::from_mode(0o755)).unwrap();
+        }
+        self.run(&format!("PATH={}:$PATH {command}", tools.display()), 0);
+        eventually("the browser", || fs::read_to_string(&page).is_ok_and(|it| it.ends_with('\n')));
+        fs::read_to_string(&page).unwrap().trim_end().to_owned()
+    }
+}
+
+/// Every `host` command in a text: between backticks, where it may be wrapped, or up to the end of a line.
+fn commands_on(text: &str) -> Vec<String> {
+    let starts = text.match_indices("host").map(|(at, _)| text.split_at(at));
+    let starts = starts.filter(|(_, rest)| rest["host".len()..].starts_with([' ', '\n']));
+    let command = |(before, rest): (&str, &str)| match before.chars().next_back() {
+        Some('`') => rest.split('`').next().map(unwrapped),
+        None | Some(' ' | '\n') if !before.trim_end().ends_with(" the") => rest.lines().next().map(unwrapped),
+        _ => None,
+    };
+    starts.filter_map(command).collect()
+}
+
+/// The heading of a verdict, such as `broadcast on 5 nodes: INVALID`.
+fn verdict_of(screen: &Screen) -> Option<&str> {
+    screen.all.lines().find(|line| line.contains(" on ") && line.contains(" nodes: "))
+}
+
+#[test]
+fn a_command_is_found_wherever_it_stands() {
+    let text = "host: the host runs it; see `host\n  runs` or `host why\n  a`, and host.toml\n  next: host shrink a\nhost dev";
+    assert_eq!(commands_on(text), ["host runs", "host why a", "host shrink a", "host dev"]);
 }
 
 #[test]
@@ -84,18 +150,22 @@ fn each_failure_shows_its_cause_and_commands_that_work() {
             ("3c", "wrong-type", "", 1, "broadcast_done"),
             ("3c", "crash", "", 1, "plugin.js:30"),
             ("3c", "uncaught-timeout", "", 1, "plugin.js:17"),
-            ("3c", "no-reply", "", 1, "check that every path of that handler replies"),
-            ("3b", "lock", "--rate 500 --time-limit 2", 1, "the calls lead back to"),
+            ("3c", "no-reply", "", 1, "no node replied to any `broadcast`"),
+            ("3b", "lock", "--rate 500 --time-limit 2", 1, "cause: nodes call each other in a cycle"),
             ("3c", "no-retries", "", 1, "was dropped"),
             ("3b", "loop", "", 255, "`gossip`"),
-            ("3d", "chatty", "--time-limit 3", 1, "gossip"),
-            ("2", "duplicate-id", "--time-limit 2", 1, "the node's name and a counter"),
-            ("4", "lost-update", "--time-limit 3", 1, "seq-kv"),
+            ("3d", "chatty", "--time-limit 3", 1, "told a node nothing new"),
+            ("2", "duplicate-id", "--time-limit 2", 1, "generate the same sequence of IDs"),
+            ("4", "lost-update", "--time-limit 3", 1, "overwrote an update"),
         ] {
             let mut project = Project::with_bug(challenge, bug);
             let screen = project.run(&format!("host test --seed 3 {flags}"), status);
             project.expect(bug, screen.assert_shows(&[cause]));
-            project.follow(&screen, status);
+            let count = project.follow(&screen);
+            if status == 1 {
+                screen.assert_shows(&["help: ", "next: host "]);
+                assert!(count > 0, "{}", screen.last);
+            }
         }
     });
 }
@@ -108,6 +178,7 @@ fn a_failed_build_and_a_refused_swap_show_their_causes() {
         let screen =
             project.run("GLOMERS_TOOLCHAINS=/none PATH=$(dirname $(command -v host)) host test -q", 254);
         project.expect("no-toolchain", screen.assert_shows(&["Go"]));
+        project.follow(&screen);
 
         let mut project = Project::with_bug("3c", "none");
         project.run("host build && cp plugins/mine.wasm old.wasm", 0);
@@ -119,10 +190,51 @@ fn a_failed_build_and_a_refused_swap_show_their_causes() {
         .unwrap();
         let screen = project.terminal.run("host test 3b --plugin old.wasm --nemesis swap=. --seed 3");
         project.expect("refused-swap", screen.assert_shows(&["values"]));
+        assert!(project.follow(&screen) > 0);
 
         project.edit("' +");
         let screen = project.run("host test -q", 254);
-        project.expect("syntax-error", screen.assert_shows(&["plugin.js:4"]));
+        project.expect("syntax-error", screen.assert_shows(&["help: correct the error at plugin.js:4"]));
+        project.follow(&screen);
+    });
+}
+
+#[test]
+#[ignore = "suite: js"]
+fn an_empty_starter_gets_a_remedy() {
+    with_language("js", |_| {
+        let mut project = Project::new("3c", "js");
+        for command in ["host test --seed 3", "host challenges"] {
+            let help = "help: store each value, send it to the other nodes";
+            project.run(command, 1).assert_shows(&["every `read` returned an empty list", help]);
+        }
+        project.run("host test 3a", 1).assert_shows(&["help: store each value, and return"]);
+    });
+}
+
+#[test]
+#[ignore = "suite: js"]
+fn the_cause_of_a_duplicate_id_says_who_returned_it() {
+    with_language("js", |_| {
+        let mut project = Project::new("2", "js");
+        for (id, flags, cause, help) in [
+            (
+                "node.id + count++",
+                "--nemesis kill --nemesis-interval 2 --time-limit 20",
+                "was restarted at",
+                "after a restart",
+            ),
+            ("node.id + (count++ >> 1)", "", "repeated its own ID", "in one step"),
+            ("node.id.slice(1) * 3 + count++", "", "both generated this ID", "the node's name"),
+        ] {
+            let source = format!(
+                "import {{ node }} from 'glomers';\nlet count = 0;\n\
+                 node.on('generate', () => ({{ type: 'generate_ok', id: {id} }}));"
+            );
+            fs::write(project.directory.join("plugin.js"), source).unwrap();
+            let command = format!("host test --seed 3 --rate 20 --time-limit 5 {flags}");
+            project.run(&command, 1).assert_shows(&[cause, help]);
+        }
     });
 }
 
@@ -167,6 +279,88 @@ fn a_command_without_code_takes_the_projects_test() {
         project.run("printf 'load 20\\nwait 1s' | host shell", 0).assert_shows(&["broadcast on 1 node"]);
         fs::write(project.directory.join("host.toml"), "tests = ['-w broadcast --node-count 4']").unwrap();
         project.run("host test", 0).assert_shows(&["the first test in host.toml", "broadcast on 4 nodes"]);
+    });
+}
+
+#[test]
+#[ignore = "suite: js"]
+fn typed_nodes_replace_those_of_the_project() {
+    with_language("js", |_| {
+        let mut project = Project::with_bug("3b", "none");
+        for flags in ["--nodes a,b", "--node a --node b"] {
+            project.run(&format!("host test --time-limit 2 {flags}"), 0).assert_shows(&["on 2 nodes"]);
+            assert!(project.directory.join("store/latest/node-logs/b.log").is_file());
+        }
+        fs::write(project.directory.join("host.toml"), "tests = ['-w broadcast --nodes x,y,z']").unwrap();
+        project.run("host test --time-limit 2", 0).assert_shows(&["on 3 nodes"]);
+        project.run("host test --time-limit 2 --nodes a,b", 0).assert_shows(&["on 2 nodes"]);
+    });
+}
+
+#[test]
+#[ignore = "suite: js"]
+fn a_named_challenge_applies_to_named_code() {
+    with_language("js", |_| {
+        let mut project = Project::with_bug("3b", "no-retries");
+        project.run("host test 3c --plugin . --seed 3", 1).assert_shows(&["challenge 3c", "partition"]);
+        project.run("host new ../program --challenge 3c --lang js && cd ../program", 0);
+        // Maelstrom passes such a word to the node, and so do scripts for it.
+        let passed = project.terminal.run("host test 3c --program . --time-limit 1 -q");
+        passed.assert_shows(&["`3c` is passed to the program", "without -w, the workload is lin-kv"]);
+        let command = passed.after("run: ").replace(" -q", "");
+        let tested = project.run(&command, 1);
+        assert!(
+            tested.all.contains("broadcast on 5 nodes") && !tested.all.contains("-- 3c"),
+            "{}",
+            tested.all
+        );
+        project.run("host shell 3c", 1).assert_shows(&["a shell runs only plugins"]);
+        let native = project.terminal.run("host test --challenge 3a --bin /bin/false");
+        assert!(unwrapped(&native.all).contains("testing challenge 3a: -w broadcast --node-count 1"));
+    });
+}
+
+#[test]
+#[ignore = "suite: js"]
+fn a_shell_takes_a_named_challenge() {
+    with_language("js", |_| {
+        let mut project = Project::with_bug("3b", "none");
+        let pins = "[challenges]\n2 = { plugin = 'mine' }\n3a = { plugin = 'mine' }";
+        fs::write(project.place.path().join("host.toml"), pins).unwrap();
+        let shell = |words: &str| format!("printf 'load 20\\nwait 1s' | host shell --seed 1 {words}");
+        project.run(&shell("3c"), 0).assert_shows(&["testing challenge 3c", "broadcast on 3 nodes"]);
+        project.run("cd ..", 0);
+        project.run(&shell("3a"), 0).assert_shows(&["testing challenge 3a", "broadcast on 1 node"]);
+        project.run(&shell("2 --plugin ./mine"), 1).assert_shows(&["Duplicate ID"]);
+        project.run(&shell(""), 1).assert_shows(&["`host shell 2`"]);
+    });
+}
+
+#[test]
+#[ignore = "suite: js"]
+fn every_command_finds_the_project_from_a_subdirectory() {
+    with_language("js", |_| {
+        let mut project = Project::with_bug("3a", "none");
+        let (file, tested) =
+            (project.directory.join("host.toml"), format!("tested: {}", project.directory.display()));
+        project.run("mkdir -p notes/old && cd notes/old", 0);
+        for (choice, of_dev, passed) in [
+            ("testing challenge 3a", "testing challenge 3a", "1 of 1 pass"),
+            ("testing the first test in host.toml", "testing mine with the tests in", "all pass"),
+        ] {
+            for command in ["host test", "host hunt --runs 1", "printf 'load 20\\nwait 1s' | host shell"] {
+                let text = unwrapped(&project.run(command, 0).all);
+                assert!(text.contains(choice) && text.contains(&tested), "{text}");
+            }
+            project.terminal.start("host dev");
+            project.terminal.wait_for(passed).assert_shows(&[of_dev]);
+            project.terminal.press(CTRL_C);
+            project.terminal.finish();
+            fs::write(&file, "tests = ['-w broadcast --node-count 1 --time-limit 2']").unwrap();
+        }
+        // A plugin that the project does not test gets no verdict of another.
+        project.run("host new other --lang js && cd other && rm host.toml", 0);
+        project.run("host test", 254).assert_shows(&["nothing to test"]);
     });
 }
 
