@@ -1,5 +1,5 @@
-//! Follows the README and the guide's chapter on hot swap on a terminal, as a reader does, and runs the
-//! examples of `swapping.md`.
+//! Follows the README, the manual's first page and the guide's chapter on hot swap on a terminal, as a reader
+//! does, and runs the examples of `swapping.md`.
 //!
 //! | block | meaning |
 //! |---|---|
@@ -61,7 +61,7 @@ fn terminal_in(dir: &Path) -> Terminal {
 struct Reader {
     terminal: Terminal,
     dir: PathBuf,
-    /// The key that stops the running command, if there is one.
+    /// The key that stops the running command, if there is one. It is empty if the command ends by itself.
     stop_key: Option<&'static str>,
     /// The number of lines of the last command's output that the page has passed.
     read_lines: usize,
@@ -100,7 +100,13 @@ impl Reader {
         }
         self.read_lines = 0;
         self.terminal.start(line);
-        if line.contains("--watch") {
+        if line.starts_with("maelstrom test") && line.contains("--watch") {
+            // An edit must wait until every node runs the old version.
+            let count = line.split_whitespace().skip_while(|word| *word != "--node-count").nth(1);
+            let count: usize = count.expect("a node count").parse().unwrap();
+            self.terminal.wait_until("all nodes", |text| text.matches("loaded the plugin").count() >= count);
+            self.stop_key = Some("");
+        } else if line.contains("--watch") {
             self.terminal.wait_for("Ctrl-D stops it");
             self.stop_key = Some(CTRL_D);
         } else if line.starts_with("host shell") {
@@ -146,6 +152,20 @@ fn the_readme_can_be_followed() {
         assert!(reader.follow("README.md") > 0);
         let turns = reader.terminal.run("host report store/latest --file turns.jsonl");
         turns.assert_status(0).assert_shows(&["count"]);
+    });
+}
+
+/// The page's first version never gossips, so its test passes only if the swap happens and keeps the state.
+#[test]
+#[ignore = "suite: guide"]
+fn the_first_page_of_the_manual_can_be_followed() {
+    with_language("rust", |_| {
+        let place = tempfile::tempdir().unwrap();
+        let mut reader = Reader::new(place.path());
+        // Another test could lock the shared directory until the nodes miss their deadline for `init`.
+        reader.terminal.export("CARGO_TARGET_DIR", place.path().join("target"));
+        reader.run("alias maelstrom=host");
+        assert!(reader.follow("host/docs/maelstrom.md") > 0);
     });
 }
 

@@ -1,4 +1,4 @@
-//! `host/docs/maelstrom.md` lists exactly the messages that clients and nodes exchange.
+//! `host/docs/messages.md` lists exactly the messages that clients and nodes exchange.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +7,7 @@ use serde_json::Value;
 
 #[test]
 fn every_message_between_clients_and_nodes_is_explained() {
-    let page = include_str!("../../docs/maelstrom.md");
+    let page = include_str!("../../docs/messages.md");
     let explained: BTreeSet<&str> =
         page.split(r#""type": ""#).skip(1).filter_map(|rest| rest.split('"').next()).collect();
     let mut said = BTreeSet::from(["error".to_owned(), "ts".to_owned(), "ts_ok".to_owned()]);

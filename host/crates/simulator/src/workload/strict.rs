@@ -1,5 +1,5 @@
 //! Turns a workload's result into a strict one, for a run and for `host check` alike. The manual's
-//! `testing.md` lists the replies that Maelstrom's checkers ignore, and which of them are checked here.
+//! `extra-checks.md` lists the replies that Maelstrom's checkers ignore, and which of them are checked here.
 
 use std::collections::BTreeSet;
 
