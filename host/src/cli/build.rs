@@ -25,8 +25,8 @@ use super::terminal::{note, note_once, print_line, with_spinner};
 pub(super) struct Arguments {
     /// Directories of the plugins to build, or core modules as .wasm or .wat files
     ///
-    /// The default is the working directory if it is a plugin, and otherwise every plugin below it. In a Cargo
-    /// workspace with crates in plugins/, it is those crates.
+    /// The default is the working directory if it is a plugin, and otherwise every plugin below it. In a
+    /// Cargo workspace with crates in plugins/, the default is those crates.
     #[arg(value_name = "PATH")]
     paths: Vec<PathBuf>,
 

@@ -34,9 +34,9 @@ const SUITE: &str = "host challenges";
 
 /// Grade your solutions to the Gossip Glomers challenges.
 ///
-/// Finds the programs and plugins below the working directory, and works out from their names and from the
-/// requests that they handle which challenges each one solves. A `[challenges]` table in host.toml takes
-/// precedence. Where there is no source code, the bundled plugins run.
+/// Finds the programs and plugins below the working directory. Their names, and the requests that they
+/// handle, determine which challenges each one is tested on. A `[challenges]` table in host.toml takes
+/// precedence. In a directory without source code, the command grades the bundled plugins.
 ///
 /// A solution passes if every run is valid, most operations succeed, and its metrics are below fly.io's
 /// targets.
@@ -53,7 +53,8 @@ pub(super) struct Arguments {
 
     /// Test this plugin: a name, a component or a source directory.
     ///
-    /// It runs in the challenges that you name, or else in every challenge whose requests it handles.
+    /// The plugin is tested on the challenges that you name. If you name none, it is tested on every
+    /// challenge whose requests it handles.
     #[arg(long, value_name = "FILE", conflicts_with = "node_program")]
     plugin: Option<String>,
 
@@ -111,7 +112,7 @@ pub(super) struct Arguments {
     #[arg(long, action = ArgAction::Count, requires = "explain")]
     hint: u8,
 
-    /// Write to host.toml which solution each challenge has.
+    /// Record each challenge's solution in host.toml.
     ///
     /// Later commands then use these solutions. Edit the file to change them.
     #[arg(long)]

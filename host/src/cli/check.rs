@@ -28,10 +28,10 @@ use super::terminal::{mark_answer, note, print_line, print_verbatim, with_spinne
 
 /// Check a recorded history for consistency violations.
 ///
-/// Reads a run directory of `host test` or Maelstrom; the history.edn, history.txt or log of a Jepsen test;
-/// or operations in EDN or JSON, either in one list, in sequence, or in records that each hold a whole
-/// history. Files can be compressed with gzip, LZ4 or zstd. Operations can omit `index`, `time` and
-/// `process`, and transactions can omit `f`.
+/// Reads a run directory of `host test` or Maelstrom, or the history.edn, history.txt or log of a Jepsen
+/// test. Also reads a file of operations in EDN or JSON. That file can hold one list of operations, one
+/// operation after another, or records that each hold a whole history. Files can be compressed with gzip, LZ4
+/// or zstd. Operations can omit `index`, `time` and `process`, and transactions can omit `f`.
 ///
 /// Exit status: 0 valid, 1 invalid, 2 unknown, 254 bad arguments, 255 damaged or empty input, or a run that
 /// did not start.

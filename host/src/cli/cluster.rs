@@ -34,7 +34,8 @@ enum Command {
 /// List each node's plugin, last hot swap, uptime, message and error counts, and state.
 ///
 /// The exit status is 1 if a node is not responding, is running twice or is unhealthy, or if nodes disagree
-/// about --nodes. The reasons are printed to standard error. Different versions only cause a warning.
+/// about --nodes. The reasons are printed to standard error. If the nodes run different versions of the
+/// plugin, the command only warns.
 #[derive(Args)]
 struct StatusArguments {
     /// Print each node's full status as one line of JSON.

@@ -28,8 +28,8 @@ use super::units::duration_or_zero;
 ///
 /// `= STATE` is the state that the node must have. Keys that you omit are not compared.
 ///
-/// `! always: NAME` expects that assertion to fail here. `! sometimes: NAME` expects that assertion to have
-/// been satisfied by now.
+/// `! always: NAME` expects the assertion NAME to fail at this point. `! sometimes: NAME` expects the
+/// assertion NAME to have been true at least once before this point.
 ///
 /// `#` starts a comment.
 ///

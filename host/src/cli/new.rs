@@ -24,27 +24,29 @@ use super::terminal::{note, print_line};
 /// The new directory builds as it is. It has handlers to fill in, a README, and a test or a challenge to run.
 /// An existing directory is never replaced.
 ///
-/// The plugins of a repository share one copy of each SDK. In a plugin or in the root, `host new .` updates
-/// that copy. An SDK file that you have edited stays, or is saved as FILE.orig if the SDK has changed it
-/// too.
+/// The plugins of a repository share one copy of each SDK. To update that copy, run `host new .` in a
+/// plugin's directory or in the repository's root. The update keeps an SDK file that you have edited, unless
+/// the new SDK changes that file too. In that case, the update saves your version as FILE.orig.
 ///
-/// Given the directory of an existing Go program, this adds the SDK, updates go.mod, and lists the edits that
-/// make the program a plugin.
+/// Given the directory of an existing Go program, the command adds the SDK, updates go.mod, and lists the
+/// edits that make the program a plugin.
 #[derive(Args)]
 pub(super) struct Arguments {
     /// Name or path of the new directory, a Go program's directory, or `.` to update the SDK
     ///
     /// A plugin's name consists of lower-case letters, digits and hyphens. With
-    /// --challenge, the default is a name such as `challenge-3c`. With --server, it is the server's existing
-    /// directory, by default the current one.
+    /// --challenge, the default is a name such as `challenge-3c`. With --server, NAME is the server's
+    /// existing directory, and defaults to the working directory.
     #[arg(value_name = "NAME", required_unless_present_any = ["challenge", "server"])]
     path: Option<PathBuf>,
 
     /// Language of the template
     ///
-    /// The default is Rust, or without Rust the language of the surrounding project. With --challenge, it is
-    /// the language of the surrounding project, or else Go. If that default is not installed, an installed
-    /// language replaces it.
+    /// The default is Rust. If Rust is not installed, the default is the language of the surrounding project,
+    /// or else any installed language.
+    ///
+    /// With --challenge, the default is the language of the surrounding project. Outside a project, the
+    /// default is Go, or another installed language if Go is missing.
     #[arg(long, value_name = "LANG", value_parser = languages())]
     lang: Option<String>,
 

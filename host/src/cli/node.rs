@@ -79,8 +79,9 @@ pub(super) struct Stdio {
 pub(super) struct Running {
     /// Plugin to run: a name, a directory or a component.
     ///
-    /// A project's directory is built first. The name `broadcast` stands for the component of the plugin with
-    /// that name, which runs as it is, with a warning if it is older than its sources.
+    /// If you pass a project's directory, the host builds the plugin first. If you pass a name such as
+    /// `broadcast`, the host runs that plugin's existing component without a build, and warns if the
+    /// component is older than its sources.
     ///
     /// A name is looked up in your directory, in $GLOMERS_PLUGINS, in your repository, and then among the
     /// bundled plugins. Under Maelstrom, your directory is the one in which you started the test.
@@ -102,15 +103,16 @@ pub(super) struct Running {
     /// A later reply is dropped. Maelstrom's clients time out after 5 seconds, and Maelstrom permanently
     /// stops reading from a node that writes to a client that has gone. `0s` disables the timeout.
     ///
-    /// The default is 4900ms. A request's wait in the input pipe counts only under Maelstrom, or with this flag.
+    /// The default is 4900ms. The time that a request waits in the input pipe counts towards the timeout only
+    /// under Maelstrom, or if you pass this flag.
     #[arg(long, value_name = "TIME", value_parser = duration_or_zero)]
     request_timeout: Option<Duration>,
 
     /// Store the node's disk in DIR.
     ///
-    /// Each node uses a subdirectory with its own name, so nodes can share DIR. Clusters can share it too,
+    /// Each node uses a subdirectory with its own name, so nodes can share DIR. Clusters can share DIR too,
     /// because `host serve` adds a directory level for the cluster name. The default is $GLOMERS_DATA. If
-    /// that is unset, the disk is in memory and is lost when the process exits.
+    /// that variable is unset, the disk is in memory and is lost when the process exits.
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
 
@@ -138,12 +140,13 @@ pub(super) struct Running {
 
     /// Hot swap the plugin whenever it changes.
     ///
-    /// With a project's directory, the node builds the plugin after each save, and logs any compile error. With a
-    /// name or a component, it watches that file.
+    /// With a project's directory, the node builds the plugin after each save, and logs any compile error.
+    /// With a name or a component, the node watches the component's file.
     ///
     /// The old version hands its state to the new one. If the new version rejects the state or would lose
-    /// part of it, the old one keeps running. If it crashes soon after the swap, the node rolls back. SIGHUP
-    /// triggers a swap with or without this flag, and SIGUSR2 overrides a refusal.
+    /// part of it, the old version keeps running. If the new version crashes soon after the swap, the node
+    /// returns to the old version. SIGHUP triggers a swap with or without this flag, and SIGUSR2 forces a
+    /// swap that the node has refused.
     #[arg(long)]
     watch: bool,
 

@@ -44,7 +44,8 @@ pub(super) struct Arguments {
 
     /// Write history.edn and results.edn to the run's directory.
     ///
-    /// Requires a run of `host test`, which can be of any length.
+    /// Works only for a run of `host test`. Use it for a long run, for which `host test` does not write
+    /// history.edn.
     #[arg(long, conflicts_with_all = ["open", "output", "file", "trace"])]
     edn: bool,
 

@@ -21,8 +21,9 @@ use super::units::duration;
 /// Shrink a failing run to a minimal counterexample.
 ///
 /// Removes operations, faults, message faults and nodes, and shortens the run, as long as the same anomaly
-/// appears. It stops when no single schedule entry can be removed, stores the shrunk run with its report,
-/// and prints its timeline. Ctrl-C stops the search and keeps the smallest run so far.
+/// appears. The search stops when no single schedule entry can be removed. The command then stores the shrunk
+/// run with its report, and prints the run's timeline. Ctrl-C stops the search and keeps the smallest run so
+/// far.
 ///
 /// Exit status: 0 done, 254 bad arguments, 255 error.
 #[derive(Args)]

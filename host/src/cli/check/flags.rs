@@ -17,10 +17,10 @@ use crate::cli::workload::WorkloadOrChecker;
 pub(in crate::cli) struct CheckOptions {
     /// Workload or checker to use for the history.
     ///
-    /// Takes a workload, or the name of a Jepsen, Elle or Knossos checker. It is not needed if the file
-    /// names its workload, or for a run of `host test` or Maelstrom, which is checked with its original
-    /// options. Workload components are looked up like plugins; if a checker has the same name, add the
-    /// suffix, as in `bank-workload`.
+    /// Takes a workload, or the name of a Jepsen, Elle or Knossos checker. You can omit this flag if the file
+    /// names its workload. You can also omit it for a run of `host test` or Maelstrom, which is checked with
+    /// its original options. Workload components are looked up like plugins. If a component has the same name
+    /// as a checker, select the component with the suffix `-workload`, as in `bank-workload`.
     #[arg(short, long, value_name = "NAME", value_parser = WorkloadOrChecker)]
     workload: Option<String>,
 
@@ -63,8 +63,8 @@ pub(in crate::cli) struct CheckOptions {
 struct CheckerFlags {
     /// Anomalies to look for, such as `G0,G1a`.
     ///
-    /// Anomalies that imply a listed one count too. Applies to list-append, rw-register and
-    /// closed-predicate.
+    /// The checker also reports any anomaly that implies a listed anomaly. Applies to list-append,
+    /// rw-register and closed-predicate.
     #[arg(long, value_name = "A,A")]
     anomalies: Option<AnomalySet>,
 

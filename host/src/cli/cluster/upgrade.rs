@@ -23,10 +23,13 @@ use crate::cli::terminal::{note, print_line};
 
 /// Make each node in turn reload its own plugin file.
 ///
-/// Copy the new file to each machine first; this command sends no code. It stops with exit status 1 if the
-/// files differ, at the first refusal, when any node rolls back or fails, or when a type of request fails
-/// or is late more often. Nodes that were swapped before keep the new version, and the next run skips them.
-/// After a refusal it checks the remaining nodes, so that one run with --force can finish the upgrade.
+/// Copy the new file to each machine first; this command sends no code. The command stops with exit status 1
+/// if the nodes have different plugin files, if a node refuses the swap, or if a node rolls back or fails. It
+/// also stops if some type of request fails or is late more often than before the upgrade.
+///
+/// Nodes that have already swapped keep the new version, and the command skips them when you run it again.
+/// After a refusal, the command still checks whether the remaining nodes could swap, so that one run with
+/// --force can finish the upgrade.
 #[derive(Args)]
 pub(super) struct Arguments {
     /// The nodes to upgrade, in this order [default: all].
@@ -48,21 +51,26 @@ pub(super) struct Arguments {
     #[arg(long, conflicts_with = "force")]
     check: bool,
 
-    /// Abandon pending work, and accept the loss of state that the last refusal or check of this file named.
+    /// Swap even if a node loses pending work or state.
     ///
-    /// Also accept data that a restart would not recover, and a rise in errors 20, 21, 22 and 30.
+    /// Accepts only the loss of state that the last refusal or --check reported for this plugin file.
+    ///
+    /// The upgrade also continues if a node has data that a restart would not recover, or if errors 20, 21,
+    /// 22 and 30 become more frequent.
     #[arg(long)]
     force: bool,
 
-    /// Swap the remaining nodes although requests fail, and judge the requests only after the last swap.
+    /// Swap the remaining nodes even if requests fail, and check the requests only after the last swap.
     ///
-    /// Use it if the two versions cannot work together. It abandons no work, but it can spread a faulty version.
+    /// Use this flag if the old and the new version cannot work together. The flag abandons no work, but it
+    /// can spread a faulty version to every node.
     #[arg(long, conflicts_with = "check")]
     finish: bool,
 
-    /// Count no request as late before this time.
+    /// Minimum time without a reply after which a request counts as late.
     ///
-    /// A late request must also take ten times as long as 99% of its type did before the upgrade.
+    /// To count as late, a request must also take ten times the 99th percentile latency that its type had
+    /// before the upgrade.
     #[arg(long, value_name = "DURATION", default_value = "1s", value_parser = humantime::parse_duration)]
     late_after: Duration,
 

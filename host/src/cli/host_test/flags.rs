@@ -32,10 +32,11 @@ use crate::cli::workload::WorkloadName;
 #[command(group = ArgGroup::new("node_program").args(["bin", "program"]))]
 #[command(mut_arg("workload", |flag| flag.value_parser(WorkloadName)))]
 pub(in crate::cli) struct Arguments {
-    /// Take the code and the flags of this challenge, such as `3c`.
+    /// Test your solution to this challenge, such as `3c`.
     ///
-    /// Other flags override the challenge's. Without a challenge and without code, the test is the first one in
-    /// host.toml, or else the challenge that this file pins.
+    /// The test uses the challenge's flags, and any flag that you pass overrides them. If you name no
+    /// challenge, plugin, program or executable, the command runs the first test in host.toml. If host.toml
+    /// has no test, the command runs the challenge for which host.toml pins a solution.
     #[arg(value_name = "CHALLENGE", value_parser = challenge, conflicts_with = "schedule")]
     pub challenge: Option<String>,
 
@@ -104,7 +105,8 @@ pub(in crate::cli) struct RunOptions {
     ///
     /// PATH is a source directory or file in Go, Rust, Python or JavaScript, or a WASI command (.wasm). Pass
     /// the program's arguments after `--`. PATH can also be a TOML file whose `[server]` table describes a Go
-    /// server and its client. Without --program or --plugin, that is `host.toml`.
+    /// server and its client. Without --program or --plugin, the command uses the `[server]` table of
+    /// `host.toml`.
     ///
     /// `PATH@a,b` builds the program with exactly these Cargo features, or with these Go build tags.
     #[arg(long, value_name = "PATH", conflicts_with_all = ["plugin", "bin", "real_time", "on", "inspect"])]
@@ -140,7 +142,8 @@ pub(in crate::cli) struct RunOptions {
 
     /// Include node state in the report, even if the run is valid.
     ///
-    /// The report of an invalid run includes it by default, but omits the middle of the run if the states are large.
+    /// Without this flag, only the report of an invalid run includes node state, and that report omits the
+    /// states in the middle of the run if they are large.
     #[arg(long, conflicts_with_all = ["bin", "real_time", "on"], help_heading = "Output")]
     pub inspect: bool,
 
@@ -160,8 +163,8 @@ pub(in crate::cli) struct RunOptions {
 
     /// Do not shrink a failure.
     ///
-    /// By default, --seeds shrinks the clearest failure. It prefers wrong data to missing replies, and short
-    /// runs to long ones.
+    /// By default, --seeds shrinks the clearest failure. It chooses a run with wrong data over a run with
+    /// missing replies, and a short run over a long run.
     #[arg(long, overrides_with = "shrink", help_heading = "Run")]
     pub no_shrink: bool,
 

@@ -219,7 +219,8 @@ pub(in crate::cli) struct Stored {
 
     /// Plugin to run instead of the schedule's.
     ///
-    /// A name or a directory is built first. Without this flag, a stored run keeps its component.
+    /// A name or a directory is built first. Without this flag, the command uses the build of the plugin that
+    /// was stored with the run.
     #[arg(long, value_name = "FILE")]
     plugin: Option<String>,
 

@@ -30,20 +30,22 @@ use super::workload::WorkloadName;
 use super::{host_test, status, terminal};
 use glomers_campaign::trial::spec::shell::quoted;
 
-const WORKLOAD_HELP: &str = "Workload for `load` and the verdict; by default, the first in host.toml";
+const WORKLOAD_HELP: &str = "Workload to generate and check (default: the first in host.toml)";
 
-/// Run a live cluster that you can edit, break and question.
+/// Run a simulated cluster that you control from a prompt.
 ///
 /// Runs a plugin on three simulated nodes, with services and disks. Type requests and faults at the prompt;
-/// `help` lists the commands. Saving a source file swaps all nodes. At the end, the run is checked and stored.
+/// `help` lists the commands. When you save a source file, every node swaps to the new code. When you exit,
+/// the host checks and stores the run.
 ///
-/// On a terminal, virtual time follows the clock. From a pipe, it advances only in `call` and `wait`.
+/// On a terminal, virtual time follows the real clock. If the commands come from a pipe, virtual time
+/// advances only during `call` and `wait`.
 ///
 /// Exit status: 0 valid, 1 invalid or an error, 2 unknown, 130 cancelled, 254 bad arguments, 255 the nodes could not run.
 #[derive(Args, Clone)]
 #[command(mut_arg("workload", |flag| flag.value_parser(WorkloadName).hide_default_value(true).help(WORKLOAD_HELP).long_help(None)))]
-#[command(mut_arg("rate", |flag| flag.hide_default_value(true).help("Start with this `load`").long_help(None)))]
-#[command(mut_arg("node_count", |flag| flag.help("Number of nodes, from n0 on; by default, n1 to n3").long_help(None)))]
+#[command(mut_arg("rate", |flag| flag.hide_default_value(true).help("Start a load of R operations per second").long_help(None)))]
+#[command(mut_arg("node_count", |flag| flag.help("Run N nodes, named from n0 (default: n1 to n3)").long_help(None)))]
 pub(super) struct Arguments {
     /// Plugin to run: a name, a directory or a component.
     #[arg(long, value_name = "FILE", default_value = ".")]
