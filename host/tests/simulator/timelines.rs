@@ -40,6 +40,19 @@ fn every_kind_of_entry_has_a_line() {
 }
 
 #[test]
+fn only_a_message_that_the_schedule_delays_is_called_delayed() {
+    let flags =
+        "-w g-set --plugin g-set --nodes n1,n2 --time-limit 1 --latency 25 --transient-delays=latency";
+    let delays = |entry: Option<Value>| {
+        let add = json!({"at": 0.1, "node": "n2", "f": "add", "value": 4});
+        timeline(flags, [add].into_iter().chain(entry).collect()).matches("delayed").count()
+    };
+    assert_eq!(delays(None), 0);
+    assert_eq!(delays(Some(json!({"link": "n2 -> n1", "always": "slow"}))), 0);
+    assert_eq!(delays(Some(json!({"message": "n2 -> n1", "nth": 1, "latency-ms": 200}))), 1);
+}
+
+#[test]
 fn a_test_warns_unless_a_node_crashes_with_state_and_is_used_again() {
     let warns = |flags: &str| {
         let run =

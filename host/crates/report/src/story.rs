@@ -1,8 +1,9 @@
-//! Describes a run as a timeline of client operations, faults and node failures. The HTML report includes the
+//! Describes a run as a timeline of client operations, faults, timers and node failures. The HTML report includes the
 //! timeline if the run is short, was replayed from a schedule file or comes from the debugger.
 
 mod segments;
 mod server_log;
+mod timers;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -26,7 +27,7 @@ use crate::participants::is_client;
 /// default, only short runs get a timeline.
 const MAX_SHORT_RUN_EVENTS: usize = 30;
 
-/// If more messages than this are delayed, the timeline lists none of the delays.
+/// If more messages than this take longer than usual, the timeline lists only those that the schedule delays.
 const MAX_LATE: usize = 20;
 
 /// The maximum number of events in a timeline. A longer timeline is cut to its last events, because a run's
@@ -54,8 +55,8 @@ pub struct Event {
     /// The ID of the affected message, if the event is a message fault (such as a loss or a delay) or
     /// concerns a socket connection.
     pub message: Option<MessageId>,
-    /// Whether the event is only background information: a line from a server's log, or an incident on a
-    /// socket connection. The timeline indents such events.
+    /// Whether the event is only background information: a timer, a call's timeout, a line from a server's
+    /// log, or an incident on a socket connection. The timeline indents such events.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_context: bool,
 }
@@ -68,6 +69,13 @@ impl Event {
             op: None,
             message: None,
             is_context: false,
+        }
+    }
+
+    fn of_note(recording: &Recording, note: &Note) -> Event {
+        match note.message {
+            Some(message) => Event::of_message(recording, message, note.time_ns, &note.text),
+            None => Event::new(note.time_ns, &note.text),
         }
     }
 
@@ -109,6 +117,18 @@ pub fn timeline(recording: &Recording) -> Vec<String> {
     lines(recording, events(recording))
 }
 
+/// Returns the line that a timeline has for a note of the simulator.
+#[doc(hidden)]
+pub fn note_line(recording: &Recording, note: &Note) -> String {
+    lines(recording, vec![Event::of_note(recording, note)]).concat()
+}
+
+/// Returns the line that a timeline has for a fault. A fault without such a line is described by its kind.
+#[doc(hidden)]
+pub fn fault_line(fault: &Span) -> String {
+    Event::new(fault.from_ns, &describe_fault(fault).unwrap_or_else(|| fault.family.clone())).text
+}
+
 fn lines(recording: &Recording, events: Vec<Event>) -> Vec<String> {
     let messages = &recording.messages;
     let content_of = |id| Addressed::of(messages, id).is_none().then(|| content(&messages.body(id)))?;
@@ -146,24 +166,35 @@ fn without_long_numbers(text: &str) -> String {
 
 /// Returns a run's operations and faults in chronological order. If there are too many, a single entry such
 /// as "(12 earlier events …)" replaces the earliest ones. If the run used simulated sockets, the list also
-/// includes connection events, such as resets, and selected lines from the servers' logs.
+/// includes connection events, such as resets, and selected lines from the servers' logs. Otherwise it
+/// includes the timers and timeouts that matter.
 pub fn events(recording: &Recording) -> Vec<Event> {
     with_context(recording, main_events(recording))
 }
 
-/// Drops the earliest events of a timeline that exceeds `MAX_TIMELINE`. If the run used simulated sockets,
-/// then adds connection events (such as resets) and server log lines for the remaining time span.
+/// Drops the earliest events of a timeline that exceeds `MAX_TIMELINE`. Then adds the context for the
+/// remaining time span: connection events and server log lines if the run used simulated sockets, and
+/// otherwise timers and timeouts.
 fn with_context(recording: &Recording, mut events: Vec<Event>) -> Vec<Event> {
     let omitted = if events.len() > MAX_TIMELINE { events.len() - MAX_TIMELINE + 1 } else { 0 };
     events.drain(..omitted);
+    let from_ns = if omitted > 0 { events[0].time_ns } else { 0 };
+    let last_ns = recording.history.outlines().last().map_or(recording.about.load_ns(), |op| op.time_ns);
+    let period_ns = from_ns..=last_ns.max(events.last().map_or(0, |event| event.time_ns));
     if recording.messages.has_segments() {
-        let from_ns = if omitted > 0 { events[0].time_ns } else { 0 };
-        let last_ns = recording.history.outlines().last().map_or(recording.about.load_ns(), |op| op.time_ns);
-        let period_ns = from_ns..=last_ns.max(events.last().map_or(0, |event| event.time_ns));
         events.extend(segments::incidents(recording, &period_ns));
         events.extend(server_log::lines(recording, &period_ns));
-        events.sort_by_key(|event| event.time_ns);
+    } else {
+        for timer in timers::lines(recording, &events, &period_ns) {
+            // A timer precedes the messages that it sends.
+            let is_earlier = |event: &Event| {
+                event.time_ns < timer.time_ns || event.time_ns == timer.time_ns && event.message.is_none()
+            };
+            let place = events.iter().take_while(|event| is_earlier(event)).count();
+            events.insert(place, timer);
+        }
     }
+    events.sort_by_key(|event| event.time_ns);
     if omitted > 0 {
         let text = format!("({omitted} earlier events are in the schedule)");
         events.insert(0, Event { text, ..Event::new(0, "") });
@@ -178,7 +209,7 @@ pub fn damage_notes(recording: &Recording) -> impl Iterator<Item = &Note> {
     let is_damage =
         |fault: &Span| describe_named(&fault.family).is_some_and(|row| row.damages == Some(Storage::File));
     let has_damage = recording.faults.iter().any(is_damage);
-    recording.messages.notes.iter().filter(move |note| has_damage && note.message.is_none())
+    recording.messages.notes.iter().filter(move |note| has_damage && note.message.is_none() && note.timeout.is_none())
 }
 
 /// Converts the simulator's notes about damaged files ([`damage_notes`]) to timeline events. The report shows
@@ -200,10 +231,8 @@ fn main_events(recording: &Recording) -> Vec<Event> {
         faults.chain(without_retries(recording).into_iter().map(operation)).collect();
     let results: serde_json::Value = serde_json::from_str(&recording.results).unwrap_or_default();
     events.extend(healed_ns(&results).map(|time_ns| Event::new(time_ns, "the liveness check begins")));
-    events.extend(recording.messages.notes.iter().map(|note| match note.message {
-        Some(message) => Event::of_message(recording, message, note.time_ns, &note.text),
-        None => Event::new(note.time_ns, &note.text),
-    }));
+    let notes = recording.messages.notes.iter().filter(|note| note.timeout.is_none());
+    events.extend(notes.map(|note| Event::of_note(recording, note)));
     let noted: BTreeSet<_> = events.iter().filter_map(|event| event.message).collect();
     let message_faults = message_faults(recording, &blamed_messages(&results));
     events.extend(
@@ -348,7 +377,8 @@ fn describe_partition(effect: &str) -> Option<String> {
 }
 
 /// Returns timeline events for messages between servers that were lost at random, duplicated or unusually
-/// delayed. If more than `MAX_LATE` messages were delayed, no delays are listed.
+/// slow, unless more than `MAX_LATE` were slow. The cause may be a slow link or a busy receiver, so only the
+/// simulator's notes call a message delayed.
 ///
 /// Messages dropped by a partition or a crash are too numerous to list, so they are included only if they are
 /// in `blamed`. That set holds the messages that a checker cited as evidence of a violation.
@@ -388,7 +418,10 @@ fn message_faults(recording: &Recording, blamed: &BTreeSet<MessageId>) -> Vec<Ev
         .values()
         .filter_map(Transit::latency_ns)
         .for_each(|latency| *latencies.entry(latency).or_default() += 1);
-    let usual_ns = latencies.iter().max_by_key(|(_, count)| **count).map_or(0, |(latency, _)| *latency);
+    let commonest_ns = latencies.iter().max_by_key(|(_, count)| **count).map_or(0, |(latency, _)| *latency);
+    // Most messages of a short run belong to its quiet phase, which may be faster than the configured latency.
+    let configured_ms = recording.about.options.get("latency").and_then(serde_json::Value::as_u64);
+    let usual_ns = commonest_ns.max(configured_ms.unwrap_or(0).saturating_mul(1_000_000));
     let is_late = |transit: &Transit| transit.is_late(usual_ns, end_ns);
     let lists_delays = transits.values().filter(|transit| is_late(transit)).count() <= MAX_LATE;
     let events = transits.iter().filter_map(|(message, transit)| {
@@ -400,7 +433,7 @@ fn message_faults(recording: &Recording, blamed: &BTreeSet<MessageId>) -> Vec<Ev
             }
             [_, again_ns, ..] => format!("arrives twice, the second time at {}", seconds(*again_ns)),
             _ if !lists_delays || !is_late(transit) => return None,
-            [late_ns] => format!("is delayed until {}", seconds(*late_ns)),
+            [late_ns] => format!("is in flight until {}", seconds(*late_ns)),
             [] => "is still in flight at the end".to_owned(),
         };
         Some(Event::of_message(recording, *message, transit.sent_ns, &outcome))

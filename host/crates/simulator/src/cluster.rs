@@ -262,6 +262,12 @@ pub trait Cluster {
         0
     }
 
+    /// The `msg_id` of each call of a plugin that timed out in the latest [`Cluster::fire`].
+    #[doc(hidden)]
+    fn timed_out_calls(&mut self, _node: usize) -> &[u64] {
+        &[]
+    }
+
     /// How long a node has asked to sleep, if its next alarm is `delay_ns` away. It is `None` if that is
     /// unknown, or if the alarm may end a delay that the simulator imposed.
     fn requested_sleep_ns(&mut self, _node: usize, delay_ns: u64) -> Option<u64> {

@@ -74,6 +74,8 @@ use crate::workload::Invocation;
 
 pub use self::readiness::Aborted;
 pub use self::run::live;
+#[doc(hidden)]
+pub use self::run::notes::of_entries as notes_of_entries;
 
 /// The additional checks that can fail a run which Maelstrom's checkers accept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

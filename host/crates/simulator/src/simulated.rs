@@ -612,6 +612,10 @@ impl Cluster for SimulatedCluster<'_> {
         self.nodes[node].node.as_mut().map_or(0, glomers_runtime::node::late_replies)
     }
 
+    fn timed_out_calls(&mut self, node: usize) -> &[u64] {
+        self.nodes[node].node.as_mut().map_or(&[], glomers_runtime::node::timed_out_calls)
+    }
+
     fn written(&mut self, node: usize) -> Written {
         let lines = self.log(node);
         let last = &lines[lines.len().saturating_sub(TAIL)..];

@@ -232,6 +232,7 @@ impl<E: Environment> Node<E> {
 
     /// Fires the timers, times out the calls and expires the requests that are due at `now_ns`.
     pub fn fire(&mut self, now_ns: u64) -> Result<(), Trap> {
+        self.core().calls.timed_out.clear();
         if let Phase::AwaitingCluster(wait) = &self.phase
             && wait.until_ns <= now_ns
         {
@@ -273,6 +274,7 @@ impl<E: Environment> Node<E> {
                 Due::Timer(timer) => hooks::deliver(self, Event::Timer(timer))?,
                 Due::Synced(call) => hooks::deliver(self, Event::Synced(call))?,
                 Due::TimedOut(call, identity) => {
+                    self.core().calls.timed_out.push(call);
                     let text = format!("no answer from {} in time", self.core().calls.destination(identity));
                     hooks::deliver_outcome(
                         self,
@@ -504,6 +506,11 @@ impl<E: Environment> Node<E> {
         let core = self.core();
         core.outbox.date_reply(mark, core.now_ns);
     }
+}
+
+/// The `msg_id` of each call that timed out in the latest [`Node::fire`].
+pub fn timed_out_calls<E: Environment>(node: &mut Node<E>) -> &[u64] {
+    &node.core().calls.timed_out
 }
 
 /// The number of successful replies that a node has dropped because their requests had timed out.

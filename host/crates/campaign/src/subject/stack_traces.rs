@@ -145,6 +145,7 @@ impl<C: Cluster> Cluster for WithSourcePaths<'_, C> {
         machines() -> Option<&mut dyn Machines>;
         dropped_reply(node: usize) -> Option<DroppedReply>;
         late_replies(node: usize) -> u64;
+        timed_out_calls(node: usize) -> &[u64];
         end_input(node: usize);
     }
 }

@@ -120,7 +120,7 @@ fn all_incidents(recording: &Recording) -> Vec<(Incident, u64, MessageId, String
 
 /// Returns the earliest event of `group`, and appends to its text how many more events the group has. `one`
 /// and `many` are the singular and plural nouns for those events.
-fn summarize(mut group: Vec<Event>, [one, many]: [&str; 2]) -> Option<Event> {
+pub(super) fn summarize(mut group: Vec<Event>, [one, many]: [&str; 2]) -> Option<Event> {
     group.sort_by_key(|event| event.time_ns);
     let (others, last) = (group.len().checked_sub(1)?, seconds(group.last()?.time_ns));
     let mut first = group.swap_remove(0);

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::MessageId;
 
-/// A timeline event: a schedule entry that took effect, or a write by the liveness check.
+/// A timeline event: a schedule entry that took effect, a call's timeout, or a write by the liveness check.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Note {
@@ -16,4 +16,15 @@ pub struct Note {
     /// The message that the event affected, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub message: Option<MessageId>,
+    /// If the event is a call's timeout, the caller's index in the cluster and the call's `msg_id`.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub timeout: Option<(usize, u64)>,
+}
+
+impl Note {
+    /// A note that concerns no message.
+    pub(crate) fn new(time_ns: u64, text: String) -> Note {
+        Note { time_ns, text, message: None, timeout: None }
+    }
 }

@@ -81,11 +81,7 @@ impl Loop<'_> {
         // its own from 1 again.
         let loss = disk.crash(&kept);
         if kept != Kept::default() {
-            let (count, all) = (kept.writes.len(), unsynced_ns.len());
-            let tear = if kept.torn_after.is_some() { ", the last one only in part" } else { "" };
-            self.note(node, |name| {
-                format!("the disk of {name} keeps {count} of {all} unsynced writes{tear}")
-            });
+            self.note(node, |name| super::notes::kept_writes(name, &kept, unsynced_ns.len()));
         }
         let crash = DiskCrash { unsynced_ns, loss };
         self.incidents.disks.insert((self.world.since_load_ns(), node), crash);

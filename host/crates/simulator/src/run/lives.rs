@@ -87,6 +87,7 @@ impl Loop<'_> {
 
     fn fire(&mut self, node: usize) {
         self.turn(node, Cause::Timer, |cluster, world| cluster.fire(node, world.now_ns));
+        self.note_timeouts(node);
     }
 
     /// Whether scheduling jitter is enabled, so that a node waits before it handles its events.
@@ -114,7 +115,7 @@ impl Loop<'_> {
         let wait_ns = self.world.decisions.turn_after_ns(node, mean_ns);
         self.world.measured.turns.extend(self.test.script.is_some().then_some((node, self.world.now_ns)));
         if wait_ns > 0 {
-            self.note(node, |name| format!("{name} waits {} for a processor", notes::duration(wait_ns)));
+            self.note(node, |name| notes::scheduling_delay(name, wait_ns));
         }
         let turn_ns = self.world.now_ns + wait_ns;
         self.nodes.all[node].turn_ns = Some(turn_ns);

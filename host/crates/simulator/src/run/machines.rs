@@ -127,7 +127,7 @@ impl Loop<'_> {
 
     /// Adds a line to the run's timeline, even if the run does not follow a schedule.
     pub(super) fn add_note(&mut self, text: String) {
-        self.world.measured.notes.push(Note { time_ns: self.world.since_load_ns(), text, message: None });
+        self.world.measured.notes.push(Note::new(self.world.since_load_ns(), text));
     }
 }
 

@@ -15,7 +15,7 @@ mod loops;
 mod machines;
 mod messages;
 mod nodes;
-mod notes;
+pub(crate) mod notes;
 mod operations;
 mod operator;
 mod recovery;

@@ -1,14 +1,19 @@
-//! Writes the [`Note`]s that describe a short schedule's entries other than operations and faults.
+//! Writes the [`Note`]s that describe a short schedule's entries other than operations and faults, and the
+//! timeouts of calls in its run.
 
 use glomers_checker::checker::verdict::seconds;
 
 use super::{Loop, NS_PER_MS, Phase};
-use crate::Test;
+use crate::disks::Kept;
+use crate::{Run, Test};
 use crate::journal::{Journal, Link, Note};
 use crate::schedule::{Decision, Entry, Flaw, MessageFate, MessageName, server};
 
 /// The largest schedule that gets notes. A longer one would not fit in a timeline.
 const MAX_ENTRIES: usize = 400;
+
+/// Timeouts get no notes once a run has this many, because a node may retry a call for the whole run.
+const MAX_NOTES: usize = 2_000;
 
 fn has_notes(test: &Test) -> bool {
     test.script
@@ -21,11 +26,20 @@ impl Loop<'_> {
     pub(super) fn note(&mut self, node: usize, text: impl FnOnce(&str) -> String) {
         if has_notes(self.test) {
             let time_ns = if self.phase == Phase::Preparation { 0 } else { self.world.since_load_ns() };
-            self.world.measured.notes.push(Note {
-                time_ns,
-                text: text(&self.nodes.names[node]),
-                message: None,
-            });
+            self.world.measured.notes.push(Note::new(time_ns, text(&self.nodes.names[node])));
+        }
+    }
+
+    /// Adds a note for each call that timed out when `node` fired its alarms.
+    pub(super) fn note_timeouts(&mut self, node: usize) {
+        let is_full = self.world.measured.notes.len() >= MAX_NOTES;
+        if !has_notes(self.test) || self.phase == Phase::Preparation || is_full {
+            return;
+        }
+        let time_ns = self.world.since_load_ns();
+        for &msg_id in self.nodes.cluster.timed_out_calls(node) {
+            let text = format!("a call of {} times out", self.nodes.names[node]);
+            self.world.measured.notes.push(Note { timeout: Some((node, msg_id)), ..Note::new(time_ns, text) });
         }
     }
 }
@@ -40,6 +54,64 @@ pub(super) fn of_decisions(
     if !has_notes(test) {
         return Vec::new();
     }
+    describe_each(test, decisions, load_began_ns, journal).into_iter().flatten().collect()
+}
+
+/// Describes each entry of the schedule that `run` followed, however long it is. The result is `None` for an
+/// operation, for a fault of the nemesis, and for an entry whose subject does not occur in the run.
+pub fn of_entries(test: &Test, entries: &[Entry], run: &Run) -> Vec<Option<Note>> {
+    let decision = |entry: &Entry| match entry {
+        Entry::Message(message) => Decision::Message(message.name, MessageFate::from_released(&message.fate)),
+        other => Decision::Other(other.clone()),
+    };
+    let decisions: Vec<Decision> = entries.iter().map(decision).collect();
+    let notes = describe_each(test, &decisions, run.load_began_ns, &run.journal);
+    entries.iter().zip(notes).map(|(entry, note)| note.or_else(|| of_node_entry(test, entry, run))).collect()
+}
+
+/// Describes a scheduling delay, a sync or the writes that survive a crash.
+fn of_node_entry(test: &Test, entry: &Entry, run: &Run) -> Option<Note> {
+    let names = &test.options.nodes;
+    let time_of = |times: &[(usize, u64)], node: usize, nth: u32| {
+        let (_, time_ns) = times.iter().filter(|(other, _)| *other == node).nth((nth as usize).checked_sub(1)?)?;
+        Some(time_ns.saturating_sub(run.load_began_ns))
+    };
+    match *entry {
+        Entry::Turn { node, nth, after_ns } => {
+            Some(Note::new(time_of(&run.journal.turns, node, nth)?, scheduling_delay(&names[node], after_ns)))
+        }
+        Entry::Sync { node, nth, after_ms } => {
+            let text = format!("a disk sync of {} takes {after_ms} ms", names[node]);
+            Some(Note::new(time_of(&run.journal.syncs, node, nth)?, text))
+        }
+        Entry::Crash { node, nth, ref kept } => {
+            let mut crashes =
+                run.disks.iter().filter(|((_, other), crash)| *other == node && !crash.unsynced_ns.is_empty());
+            let ((time_ns, _), crash) = crashes.nth((nth as usize).checked_sub(1)?)?;
+            Some(Note::new(*time_ns, kept_writes(&names[node], kept, crash.unsynced_ns.len())))
+        }
+        _ => None,
+    }
+}
+
+/// Describes a node's scheduling delay.
+pub(super) fn scheduling_delay(name: &str, wait_ns: u64) -> String {
+    format!("{name} waits {} for a processor", duration(wait_ns))
+}
+
+/// Describes which of a node's `unsynced` writes survive its crash.
+pub(super) fn kept_writes(name: &str, kept: &Kept, unsynced: usize) -> String {
+    let tear = if kept.torn_after.is_some() { ", the last one only in part" } else { "" };
+    format!("the disk of {name} keeps {} of {unsynced} unsynced writes{tear}", kept.writes.len())
+}
+
+/// A note for each decision that is a late start, a flawed link or a message fault.
+fn describe_each(
+    test: &Test,
+    decisions: &[Decision],
+    load_began_ns: u64,
+    journal: &Journal,
+) -> Vec<Option<Note>> {
     let name = |place: usize| server(&test.options.nodes, place);
     let link = |message: &MessageName| -> Link {
         (name(message.src as usize).into(), name(message.dest as usize).into())
@@ -48,7 +120,7 @@ pub(super) fn of_decisions(
         Decision::Message(message, _) => Some(link(message)),
         _ => None,
     }));
-    let at_start = |text| Some(Note { time_ns: 0, text, message: None });
+    let at_start = |text| Some(Note::new(0, text));
     let note = |decision: &Decision| match decision {
         Decision::Other(Entry::Start { node, after_ns }) => {
             at_start(format!("before the load, {} starts {} late", name(*node), duration(*after_ns)))
@@ -61,11 +133,11 @@ pub(super) fn of_decisions(
             let moment = sent[&link(message)].get((message.nth as usize).checked_sub(1)?)?;
             let time_ns = moment.time_ns.saturating_sub(load_began_ns);
             let text = describe(fate, time_ns, test.network.latency.mean_ms);
-            Some(Note { time_ns, text, message: Some(moment.message) })
+            Some(Note { message: Some(moment.message), ..Note::new(time_ns, text) })
         }
         _ => None,
     };
-    decisions.iter().filter_map(note).collect()
+    decisions.iter().map(note).collect()
 }
 
 /// Describes the fate of a message sent at `sent_ns`, as a predicate such as "is lost".
@@ -90,6 +162,6 @@ fn describe(fate: &MessageFate, sent_ns: u64, usual_ms: u64) -> String {
 }
 
 /// Formats a duration in milliseconds, with microsecond precision.
-pub(super) fn duration(time_ns: u64) -> String {
+fn duration(time_ns: u64) -> String {
     format!("{} ms", (time_ns / 1_000) as f64 / 1e3)
 }

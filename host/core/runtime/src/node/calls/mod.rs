@@ -114,6 +114,8 @@ pub(super) struct Calls {
     /// Whether a key-value write succeeds at its deadline, with the same outcome as a sync. Only a copy sets
     /// it.
     pub completes_writes: bool,
+    /// The calls that timed out when the node last fired its alarms.
+    pub timed_out: Vec<u64>,
     last_call_id: u64,
     last_timer_id: u64,
 }

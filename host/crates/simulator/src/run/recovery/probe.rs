@@ -174,7 +174,7 @@ impl Loop<'_> {
         let invocation = self.operations.records.op(probed.invocation)?;
         let operation = quote(&notation::operation(&invocation, Some(&probed.op)));
         let text = format!("{}: {operation} (liveness check)", self.nodes.names[node]);
-        Some(Note { time_ns: invocation.time_ns, text, message: None })
+        Some(Note::new(invocation.time_ns, text))
     }
 
     pub(super) fn stuck(&self, probes: &[Probe]) -> Vec<StuckProbe> {
