@@ -1,14 +1,15 @@
-//! `host why`: finds the events after which a run's failure became likely.
+//! `host why`: finds the faults or the order of events that a run's failure needs, and the events after which
+//! it became likely.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use glomers_campaign::counterexample::why_large;
-use glomers_campaign::debug::telling;
 use glomers_campaign::debug::track::Track;
+use glomers_campaign::debug::{causes, telling};
 use glomers_campaign::trial::rerun::RecordedRun;
 use glomers_campaign::trial::spec::shell::quoted;
 use glomers_campaign::trial::{Outcome, Trial};
@@ -16,7 +17,7 @@ use glomers_checker::checker::Problem;
 use glomers_checker::checker::verdict::seconds;
 use glomers_protocol::{HOST, excerpt};
 use glomers_report::recording::Recording;
-use glomers_report::why::{Jump, Why};
+use glomers_report::why::{Causes, Jump, Why};
 use glomers_report::{findings, page};
 use glomers_search::why::{Prospects, faults_of};
 use glomers_simulator::Test;
@@ -42,9 +43,12 @@ const MAX_JUMPS: usize = 5;
 /// A failure is reported as likely once this fraction of continuations hit it.
 const LIKELY: f64 = 0.9;
 
-/// Find the events that made a failure likely.
+/// Find the faults and events that caused a failure.
 ///
-/// Replays the run up to a point, continues it with other seeds, and counts how often the same anomaly
+/// First replays the run without its faults, to find those that are necessary and what the last one changed.
+/// If none is, it looks for two events whose order matters.
+///
+/// Then replays the run up to a point, continues it with other seeds, and counts how often the same anomaly
 /// appears. It samples many points, most densely where that probability changes. It prints the events at
 /// which the probability jumps, with the state that they changed, and adds the curve to the report. Ctrl-C
 /// stops the search and prints the results so far.
@@ -61,7 +65,7 @@ pub(super) struct Arguments {
 
     /// Time limit for the search.
     ///
-    /// Takes a duration such as `30s` or `10m`. A search that finishes within the limit gives the same
+    /// Takes a duration such as `30s` or `10m`. The search for necessary faults gets at most half. A search that finishes within the limit gives the same
     /// result every time.
     #[arg(long, value_name = "TIME", default_value = "120s", value_parser = duration)]
     budget: Duration,
@@ -106,11 +110,19 @@ fn explain(arguments: &Arguments) -> Result<()> {
         |finding| findings::violation("", finding, Some(&outcome.run.history)),
     );
     print_line(&format!("{}\n{}", violation.trim_end(), super::tested::line()))?;
+
+    let (limit, began) = (Limit::new(arguments.budget)?, Instant::now());
+    let is_over = || limit.is_over() || began.elapsed() > arguments.budget / 2;
+    let find = || causes::find(trial, &ready.plan.keeping, (&test, &outcome), &problem, &is_over);
+    let explanation = with_spinner("replaying the run without its faults", find)?;
+    print_line("")?;
+    explanation.lines.iter().try_for_each(|line| print_line(&excerpt(line, usize::MAX)))?;
+    print_line("\nthe probability of this anomaly over time:")?;
     print_faults(trial, &outcome)?;
 
     let is_small = ready.scenario.header.expect.is_some() || why_large(&problem).is_some();
     let began = Instant::now();
-    let why = search(arguments, trial, &outcome, problem)?;
+    let why = search(arguments, trial, &outcome, problem, limit);
     let ended = if why.complete {
         ""
     } else {
@@ -124,7 +136,7 @@ fn explain(arguments: &Arguments) -> Result<()> {
     ))?;
     curve(&why).iter().try_for_each(print_line)?;
 
-    let folder = store_curve(arguments, &ready, &test, &why, is_stored_run)?;
+    let folder = store_results(arguments, &ready, &test, &why, &explanation.causes, is_stored_run)?;
     let run = quoted(&arguments.stored.run.to_string_lossy());
     let command = format!("{HOST} why {run}");
     let about = ready.plan.keeping.about(&test, test.seed, command, &outcome.run);
@@ -134,7 +146,7 @@ fn explain(arguments: &Arguments) -> Result<()> {
     let report = format!("  report: {}", from_here(&folder.join(page::NAME)));
     let headlines: String =
         jumps.iter().flat_map(|lines| lines.iter().take(2)).map(|line| findings::line("", line)).collect();
-    mark_answer(&format!("{verdict}\n{headlines}"), &report);
+    mark_answer(&format!("{}{verdict}\n{headlines}", explanation.summary()), &report);
     print_line(&verdict)?;
     for lines in jumps {
         print_line("")?;
@@ -158,23 +170,23 @@ fn print_faults(trial: &Trial, outcome: &Outcome) -> Result<()> {
     }
 }
 
-fn search(arguments: &Arguments, trial: &Trial, outcome: &Outcome, problem: Problem) -> Result<Why> {
-    let limit = Limit::new(arguments.budget)?;
+fn search(arguments: &Arguments, trial: &Trial, outcome: &Outcome, problem: Problem, limit: Limit) -> Why {
     let progress = Progress::new(false, "running continuations");
     let mut prospects = Prospects::new(trial, outcome, problem);
     prospects.explore(arguments.branches as usize, &|| limit.is_over(), &|futures| {
         progress.set_position(futures as u64, arguments.branches.into())
     });
-    Ok(prospects.told(&outcome.run))
+    prospects.told(&outcome.run)
 }
 
-/// Stores the probability curve, and returns its directory. That is the original run's if the replay matched
+/// Stores the causes and the curve, and returns their directory. That is the original run's if the replay matched
 /// it, and otherwise a new one.
-fn store_curve(
+fn store_results(
     arguments: &Arguments,
     ready: &Ready,
     test: &Test,
     why: &Why,
+    causes: &Causes,
     is_stored_run: bool,
 ) -> Result<PathBuf> {
     let Ready { scenario, plan, .. } = ready;
@@ -190,7 +202,7 @@ fn store_curve(
             keeping.keep(test, test.seed, replay(&scenario.path), outcome)?.folder
         }
     };
-    why.write(Path::new(&folder))?;
+    causes.write_with(why, &folder)?;
     Ok(folder)
 }
 

@@ -16,6 +16,7 @@ mod declared_state;
 mod dev;
 mod disk_formats;
 mod dying;
+mod explanations;
 mod failing;
 mod forgotten;
 mod frozen;

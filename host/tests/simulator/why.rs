@@ -1,4 +1,4 @@
-//! `host why`: from when on a failing run was bound to go wrong.
+//! `host why`: what a failure needs, and from when on it was likely.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
@@ -6,7 +6,7 @@ use std::process::{Command, Output};
 use glomers_test_support::host_executable;
 use glomers_test_support::plugins::plugins;
 use glomers_test_support::runs::test;
-use serde_json::Value;
+use serde_json::{Value, json};
 use tempfile::TempDir;
 
 const S: f64 = 1e9;
@@ -36,13 +36,17 @@ fn scenario(name: &str) -> PathBuf {
 }
 
 fn why(run: &Path, cores: usize) -> Explained {
+    why_with(run, cores, &["--budget", "600s"])
+}
+
+fn why_with(run: &Path, cores: usize, flags: &[&str]) -> Explained {
     let store = tempfile::tempdir().expect("a directory");
     let output = Command::new(host_executable())
         .arg("why")
         .arg(run)
         .arg("--store")
         .arg(store.path())
-        .args(["--budget", "600s"])
+        .args(flags)
         .env("GLOMERS_PLUGINS", plugins())
         .env("RAYON_NUM_THREADS", cores.to_string())
         .output()
@@ -75,6 +79,37 @@ fn an_element_is_lost_from_the_moment_its_only_disk_is_wiped() {
     );
 }
 
+/// The necessary faults if n2 acknowledges an element, is isolated, and loses its disk at `wipe_at`.
+fn necessary_faults(wipe_at: f64) -> Vec<String> {
+    let schedule = json!([
+        {"at": 1.0, "until": 4.0, "fault": "partition", "isolated": ["n2"]},
+        {"at": 1.1, "node": "n2", "f": "add", "value": 7},
+        {"at": wipe_at, "until": 3.5, "fault": "wipe", "nodes": ["n2"]},
+        {"at": 4.2, "until": 4.4, "fault": "pause", "nodes": ["n3"]},
+    ]);
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let flags = "-w g-set --plugin g-set --nodes n1,n2,n3 --time-limit 5";
+    std::fs::write(&file, json!({"test": flags, "schedule": schedule}).to_string()).unwrap();
+    let curve = why_with(file.path(), 2, &["--budget", "600s", "--branches", "1"]).curve();
+    let faults = curve["necessary-faults"].as_array().expect("a list");
+    faults.iter().map(|fault| fault["text"].as_str().expect("a text")[..14].to_owned()).collect()
+}
+
+#[test]
+fn a_partition_is_necessary_only_if_the_element_would_have_left_before_the_wipe() {
+    assert_eq!(necessary_faults(1.11), ["1.110 s  crash"]);
+    assert_eq!(necessary_faults(3.0), ["1.000 s  parti", "3.000 s  crash"]);
+}
+
+#[test]
+fn a_search_without_time_claims_nothing() {
+    let explained = why_with(&scenario("g-set-untold.json"), 2, &["--budget", "1ns"]);
+    let (told, curve) = (explained.told(), explained.curve());
+    assert!(told.contains("it is unknown whether the bug needs a fault"), "{told}");
+    let keys = ["needs-fault", "necessary-faults", "undecided-faults"];
+    assert_eq!(keys.map(|key| curve[key].clone()), [json!(null), json!([]), json!(2)]);
+}
+
 #[test]
 #[ignore = "suite: long-runs"]
 fn a_write_is_forgotten_when_the_majority_that_knows_it_dies() {
@@ -98,6 +133,9 @@ fn what_happens_with_every_seed_has_no_decisive_moment() {
     let folder = run.store.path().join("latest");
     let explained = why(&folder, 2);
     assert!(explained.told().contains("likely from the start"), "{}", explained.told());
+    for line in ["the bug needs no fault", "no two events whose order matters were found"] {
+        assert!(explained.told().contains(line), "{}", explained.told());
+    }
     let curve: Value = serde_json::from_str(&run.file("why.json")).expect("it is kept beside the run");
     assert_eq!((&curve["problem"], &curve["jumps"]), (&"node-died".into(), &Value::Array(Vec::new())));
     assert!(run.file("report.html").len() > 1000);

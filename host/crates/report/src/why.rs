@@ -1,5 +1,5 @@
-//! Defines `why.json`, which records how the probability of a failure changed during a run. `host why`
-//! measures it, and the HTML report plots it.
+//! Defines `why.json`, which records what a failure needs, and how its probability changed during the run.
+//! `host why` measures both, and the HTML report plots the probability.
 
 use std::fs;
 use std::path::Path;
@@ -69,6 +69,56 @@ pub struct Jump {
     pub turns: [usize; 2],
 }
 
+/// What replays of a run have shown about the cause of its failure.
+#[derive(Clone, Debug, Default, PartialEq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct Causes {
+    /// The number of faults in the run, including message faults.
+    pub faults: usize,
+    /// Whether the failure needs a fault. `None` if no replay has decided that.
+    pub needs_fault: Option<bool>,
+    /// The faults that the failure needs, in chronological order.
+    pub necessary_faults: Vec<Step>,
+    /// The number of other faults that the search has neither removed nor found necessary.
+    pub undecided_faults: usize,
+    /// The lines that compare the runs with and without the last necessary fault.
+    pub last_fault_changed: Vec<String>,
+    /// If the failure needs no fault, the two events whose order matters, in the order that fails.
+    pub order: Option<[Step; 2]>,
+    /// The number of replays that the search took.
+    pub replays: usize,
+}
+
+/// A fault, or an event of a node or a service.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct Step {
+    /// The time in nanoseconds since the load began.
+    pub time_ns: u64,
+    /// A description that includes the time. It may have several lines.
+    pub text: String,
+}
+
+impl Causes {
+    /// Writes `why.json` into a run's directory, with the keys of `why` and of these causes.
+    pub fn write_with(&self, why: &Why, folder: &Path) -> Result<()> {
+        #[derive(Serialize)]
+        struct File<'a> {
+            #[serde(flatten)]
+            why: &'a Why,
+            #[serde(flatten)]
+            causes: &'a Causes,
+        }
+        write(&File { why, causes: self }, folder)
+    }
+}
+
+fn write(content: &impl Serialize, folder: &Path) -> Result<()> {
+    let path = folder.join(NAME);
+    let text = serde_json::to_string_pretty(content)? + "\n";
+    fs::write(&path, text).with_context(|| format!("cannot write {}", path.display()))
+}
+
 impl Why {
     /// Reads `why.json` from a run's directory. Returns `None` if the file does not exist.
     pub fn read(folder: &Path) -> Result<Option<Why>> {
@@ -82,8 +132,6 @@ impl Why {
 
     /// Writes `why.json` into a run's directory.
     pub fn write(&self, folder: &Path) -> Result<()> {
-        let path = folder.join(NAME);
-        let text = serde_json::to_string_pretty(self)? + "\n";
-        fs::write(&path, text).with_context(|| format!("cannot write {}", path.display()))
+        write(self, folder)
     }
 }

@@ -3,7 +3,7 @@
 //! anomaly remains. It removes large chunks first, then single entries (Zeller and Hildebrandt, "Simplifying
 //! and Isolating Failure-Inducing Input", 2002).
 
-mod aim;
+pub(crate) mod aim;
 mod drops;
 mod simpler;
 mod variants;
@@ -183,7 +183,7 @@ impl Candidate {
         less
     }
 
-    fn keeping(&self, is_kept: impl Fn(&Entry) -> bool) -> Candidate {
+    pub(crate) fn keeping(&self, is_kept: impl Fn(&Entry) -> bool) -> Candidate {
         let entries = self.entries.iter().filter(|entry| is_kept(entry)).cloned().collect();
         Candidate { entries, test: self.test.clone() }
     }

@@ -2,7 +2,12 @@
 //! moment, and lets another seed decide the rest. The share of continuations with the same anomaly estimates
 //! its probability at that moment, and a jump in that probability marks a decisive event. The search samples
 //! a few moments first, and then subdivides the intervals whose ends differ.
+//!
+//! [`necessity`] finds the faults that the failure needs, and [`order`] explains a failure that needs none.
 
+pub mod necessity;
+pub mod order;
+pub mod replays;
 mod steps;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -143,7 +143,7 @@ pub(super) const PAGES: &[Page] = &[
         ("Allow more time", "host shrink store/latest --budget 5m"),
     ]),
     Page::new("why", &[
-        ("Find the moment that decided the most recent run", "host why store/latest"),
+        ("Explain the failure of the most recent run", "host why store/latest"),
     ]),
     Page::new("debug", &[
         ("Debug the most recent run in the browser", "host debug store/latest"),

@@ -4,8 +4,11 @@
 //!
 //! There is one language for both front ends, the terminal and the page in a browser: see [`commands`].
 
+#[doc(hidden)]
+pub mod causes;
 pub mod commands;
 mod comparison;
+mod divergence;
 pub(crate) mod faults;
 mod help;
 pub mod server;

@@ -283,21 +283,27 @@ pub fn comparison(runs: [&Track; 2], names: [&str; 2], comparison: &Comparison) 
         );
         lines.push(format!("  {name}: {what}"));
     }
-    let operations = &comparison.operations;
+    lines.extend(operations(runs, &comparison.operations, MAX_LINES));
+    lines
+}
+
+/// Counts the operations whose results differ between two runs, and lists the first `limit` of them.
+pub(super) fn operations(runs: [&Track; 2], operations: &[[Option<usize>; 2]], limit: usize) -> Vec<String> {
+    let mut lines = Vec::new();
     match operations.len() {
         0 => lines.push("all operations have the same result".to_owned()),
         1 => lines.push("1 operation has a different result:".to_owned()),
         count => lines.push(format!("{count} operations have different results:")),
     }
-    for pair in operations.iter().take(MAX_LINES) {
+    for pair in operations.iter().take(limit) {
         let run = usize::from(pair[0].is_none());
         let op = pair[run].map(|index| &runs[run].recording.history.ops()[index]);
         let who = op.map(|op| format!("process {} at {}", op.process, seconds(op.time_ns)));
         let [one, other] = [0, 1].map(|run| answered(runs[run], pair[run]));
         lines.push(format!("  {}: {one} | {other}", who.unwrap_or_default()));
     }
-    if operations.len() > MAX_LINES {
-        lines.push(format!("  and {} more", operations.len() - MAX_LINES));
+    if operations.len() > limit {
+        lines.push(format!("  and {} more", operations.len() - limit));
     }
     lines
 }

@@ -23,7 +23,7 @@ const SYNC: &str = "\0sync";
 
 /// The events of one run that its schedule refers to by number.
 #[derive(Default)]
-pub(super) struct Numbering {
+pub(crate) struct Numbering {
     /// The number of events in the run.
     pub events: u64,
     /// The messages of each link that has a message fault, in order. A node's scheduling delays and syncs
@@ -44,7 +44,7 @@ struct Crash {
 
 /// The properties by which a message is recognized in another run.
 #[derive(Clone)]
-pub(super) struct Fingerprint {
+pub(crate) struct Fingerprint {
     kind: SmolStr,
     /// A hash of the body's keys and names, without its numbers. It distinguishes the messages of a protocol
     /// that has a single `type`.

@@ -1,0 +1,214 @@
+//! The first part of `host why`: the faults that a failure needs and what the last one changed, or else the
+//! two events whose order matters. `glomers_search::why` runs the replays, and this module describes them.
+
+use anyhow::Result;
+use glomers_checker::checker::{Anomaly, Problem, Valid};
+use glomers_checker::checker::verdict::{Finding, seconds};
+use glomers_report::findings::{self, counted};
+use glomers_report::why::{Causes, Step};
+use glomers_report::{payload, story};
+use glomers_search::shrink::Candidate;
+use glomers_search::why::necessity::{self, Fault, Necessity};
+use glomers_search::why::order::{self, Event, Order};
+use glomers_search::why::replays::Replays;
+use glomers_simulator::journal::Note;
+use glomers_simulator::nemesis::FaultEpisode;
+use glomers_simulator::schedule::Entry;
+use glomers_simulator::{Test, notes_of_entries};
+
+use super::track::Track;
+use super::{divergence, telling};
+use crate::trial::{Keeping, Outcome, Trial};
+
+/// The maximum number of necessary faults that are printed. `why.json` has all of them.
+const MAX_FAULTS: usize = 12;
+
+/// The causes of a failure, as data and as text.
+#[derive(Default)]
+pub struct Explanation {
+    /// The facts for `why.json`.
+    pub causes: Causes,
+    /// The lines to print.
+    pub lines: Vec<String>,
+}
+
+impl Explanation {
+    /// The conclusion and the last necessary fault, for the end of a long output.
+    pub fn summary(&self) -> String {
+        let conclusion = self.lines.first().map(|line| findings::line("", line.trim_end_matches(':')));
+        let last = self.causes.necessary_faults.last();
+        conclusion.into_iter().chain(last.map(|fault| findings::line("  the last: ", &fault.text))).collect()
+    }
+}
+
+/// Explains `outcome`, a run of the trial's test that shows `problem`. `recorded` is the test that recorded
+/// its turns. The search begins no replay once `is_over` returns true.
+pub fn find(
+    trial: &Trial,
+    keeping: &Keeping,
+    (recorded, outcome): (&Test, &Outcome),
+    problem: &Problem,
+    is_over: &dyn Fn() -> bool,
+) -> Result<Explanation> {
+    let mut replays = Replays::new(trial, outcome, problem, is_over);
+    let necessity = necessity::find(&mut replays);
+    let mut explanation = if necessity.needs_fault == Some(false) {
+        let operations = replays.failing().size().operations;
+        let order = order::find(&mut replays, recorded);
+        explain_order(keeping, &replays, order, necessity.faults, operations)?
+    } else {
+        explain_faults(trial, keeping, &replays, &necessity, |replay| {
+            headline(replay, problem).filter(|found| Some(found) != headline(outcome, problem).as_ref())
+        })?
+    };
+    explanation.causes = Causes {
+        faults: necessity.faults,
+        needs_fault: necessity.needs_fault,
+        undecided_faults: necessity.undecided,
+        replays: replays.count(),
+        ..explanation.causes
+    };
+    Ok(explanation)
+}
+
+fn track(keeping: &Keeping, test: &Test, outcome: Outcome) -> Result<Track> {
+    let about = keeping.about(test, test.seed, String::new(), &outcome.run);
+    Ok(Track::of(test, about, outcome.run, &outcome.results)?)
+}
+
+/// The headline of a run's first violation that shows `problem`.
+fn headline(outcome: &Outcome, problem: &Problem) -> Option<String> {
+    outcome.results.violations.iter().find(|finding| finding.problem() == *problem).map(Finding::headline)
+}
+
+/// Explains a failure that may need faults. `other_violation` describes a replay's violation if it differs
+/// from the original one.
+fn explain_faults(
+    trial: &Trial,
+    keeping: &Keeping,
+    replays: &Replays<'_>,
+    necessity: &Necessity,
+    other_violation: impl Fn(&Outcome) -> Option<String>,
+) -> Result<Explanation> {
+    let mut lines = vec![conclusion(necessity, replays.count())];
+    let remedy = (necessity.undecided > 0).then(|| {
+        let faults = counted(necessity.undecided, "fault");
+        format!("  undecided: {faults}; shrink the run first, or raise --budget if the time ran out")
+    });
+    if necessity.necessary.is_empty() {
+        lines.extend(remedy);
+        return Ok(Explanation { lines, causes: Causes::default() });
+    }
+    let record = |candidate: &Candidate| trial.run_recorded(&candidate.scripted(), None, &mut |_| {});
+    let failing = replays.failing();
+    let with = record(failing);
+    let violation = other_violation(&with.outcome);
+    let notes = notes_of_entries(&with.test, &failing.entries, &with.outcome.run);
+    let with = track(keeping, &with.test, with.outcome)?;
+    let mut faults: Vec<_> = (necessity.necessary.iter().rev())
+        .map(|(fault, variant)| (describe_fault(failing, &with, &notes, *fault), variant))
+        .collect();
+    faults.sort_by_key(|(step, _)| step.time_ns);
+    let omitted = faults.len().saturating_sub(MAX_FAULTS);
+    lines.extend((omitted > 0).then(|| format!("  ({omitted} earlier ones are in why.json)")));
+    lines.extend(faults[omitted..].iter().map(|(step, _)| format!("  {}", step.text)));
+    lines.extend(remedy);
+    lines.extend(violation.map(|violation| format!("the reduced run shows: {violation}")));
+
+    let without = record(faults[faults.len() - 1].1);
+    // A short schedule often has a kind of operation that never succeeds, which is no bug.
+    let other = without.outcome.results.violations.iter().find(|finding| finding.kind != Anomaly::NoSuccess);
+    let verdict = match (other, without.outcome.results.valid) {
+        (Some(other), _) => format!("the run without it fails differently: {}", other.headline()),
+        (None, Valid::True) => "the run without it is valid".to_owned(),
+        (None, _) => "the run without it does not show the anomaly".to_owned(),
+    };
+    let mut changed = divergence::describe([&with, &track(keeping, &without.test, without.outcome)?]);
+    changed.push(verdict);
+    lines.push(format!("what {} changed:", if faults.len() == 1 { "it" } else { "the last one" }));
+    lines.extend(changed.iter().map(|line| format!("  {line}")));
+    let necessary_faults = faults.into_iter().map(|(step, _)| step).collect();
+    Ok(Explanation { lines, causes: Causes { necessary_faults, last_fault_changed: changed, ..Causes::default() } })
+}
+
+/// The first line about a failure that may need faults.
+fn conclusion(necessity: &Necessity, replays: usize) -> String {
+    let (all, replays) = (counted(necessity.faults, "injected fault"), counted(replays, "replay"));
+    let least = if necessity.undecided > 0 { "at least " } else { "" };
+    match necessity.necessary.len() {
+        0 if necessity.needs_fault.is_none() => format!("it is unknown whether the bug needs a fault ({replays})"),
+        0 => format!("the bug needs a fault, but no necessary one was found among {all} ({replays})"),
+        1 if necessity.faults == 1 => format!("the only injected fault is necessary ({replays}):"),
+        1 => format!("{least}1 of {all} is necessary ({replays}):"),
+        count => format!("{least}{count} of {all} are necessary ({replays}):"),
+    }
+}
+
+/// Describes a fault of `failing` as its timeline would. `notes` has an element for each of its entries.
+fn describe_fault(failing: &Candidate, track: &Track, notes: &[Option<Note>], fault: Fault) -> Step {
+    let at_start = |text: String| Step { time_ns: 0, text: format!("{}  {text}", seconds(0)) };
+    let place = match fault {
+        Fault::Entry(place) => place,
+        Fault::SlowTimers(place) => {
+            let (node, factor) = &failing.test.variation.slow_timers[place];
+            return at_start(format!("the timers of {node} wait {factor} times as long"));
+        }
+    };
+    match (&failing.entries[place], &notes[place]) {
+        (Entry::Fault(fault), _) => {
+            let planned = FaultEpisode::from_released(fault).span(track.nodes());
+            // Only the recorded fault has the data that the disks lost.
+            let recorded = track.recording.faults.iter().find(|span| {
+                (&span.family, span.from_ns, &span.nodes) == (&planned.family, planned.from_ns, &planned.nodes)
+            });
+            Step { time_ns: fault.from_ns, text: story::fault_line(recorded.unwrap_or(&planned)) }
+        }
+        (_, Some(note)) => Step { time_ns: note.time_ns, text: story::note_line(&track.recording, note) },
+        (_, None) => at_start("a schedule entry whose message or write was not recorded".to_owned()),
+    }
+}
+
+/// Explains a failure that needs none of its `faults`. The original run has `operations` operations.
+fn explain_order(
+    keeping: &Keeping,
+    replays: &Replays<'_>,
+    order: Option<Order>,
+    faults: usize,
+    operations: usize,
+) -> Result<Explanation> {
+    let mut lines = vec![match faults {
+        0 => "the bug needs no fault: the run has none".to_owned(),
+        _ => format!("the bug needs no fault: the run also fails without its {}", counted(faults, "injected fault")),
+    }];
+    let count = counted(replays.count(), "replay");
+    let Some(Order { test, outcome, events, moved, moved_to_ns }) = order else {
+        lines.push(format!("no two events whose order matters were found in {count}"));
+        return Ok(Explanation { lines, causes: Causes::default() });
+    };
+    let track = track(keeping, &test, outcome)?;
+    let steps = events.map(|event| describe_event(&track, &event));
+    let scope = match replays.failing().size().operations {
+        kept if kept < operations => format!(", in a replay with {kept} of the {operations} operations"),
+        _ => String::new(),
+    };
+    lines.push(format!("the order of these two events matters{scope} ({count}):"));
+    lines.extend(steps.iter().flat_map(|step| step.text.lines()).map(|line| format!("  {line}")));
+    let [which, side] = [["first", "after the second"], ["second", "before the first"]][moved];
+    lines.push(format!(
+        "the anomaly disappears if the {which} happens just {side}, at {}",
+        seconds(moved_to_ns)
+    ));
+    Ok(Explanation { lines, causes: Causes { order: Some(steps), ..Causes::default() } })
+}
+
+fn describe_event(track: &Track, event: &Event) -> Step {
+    let messages = &track.recording.messages;
+    let of_service = |message| {
+        let (src, dest, kind) = (messages.src(message), messages.dest(message), messages.kind(message));
+        let body = telling::short(&payload::readable(&messages.body(message)));
+        vec![format!("{}  {dest}  received {kind} #{message} from {src}", seconds(event.time_ns)), format!("    {body}")]
+    };
+    let lines = event.turn.map(|turn| telling::happened(track, turn)).or_else(|| event.message.map(of_service));
+    let escaped = lines.into_iter().flatten().map(|line| findings::line("", &line));
+    Step { time_ns: event.time_ns, text: escaped.collect::<String>().trim_end().to_owned() }
+}
