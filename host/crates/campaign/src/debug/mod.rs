@@ -6,8 +6,11 @@
 //!
 //! The terminal and the browser page accept the same commands; see [`commands`].
 
+#[doc(hidden)]
+pub mod causes;
 pub mod commands;
 mod comparison;
+mod divergence;
 pub(crate) mod faults;
 mod help;
 pub mod server;
