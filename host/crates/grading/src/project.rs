@@ -24,7 +24,11 @@ fn nearest(start: &Path, general: &[PathBuf]) -> Option<PathBuf> {
         repository.is_none_or(|root| directory.starts_with(root))
             && (*directory == start || !general.iter().any(|general| general.starts_with(directory)))
     };
-    start.ancestors().take_while(is_related).find(|it| it.join(project_file::NAME).is_file()).map(Path::to_owned)
+    start
+        .ancestors()
+        .take_while(is_related)
+        .find(|it| it.join(project_file::NAME).is_file())
+        .map(Path::to_owned)
 }
 
 /// The solutions that the `host.toml` in `directory` pins, each with its challenge.

@@ -203,7 +203,11 @@ fn expanded(solution: &Solution, frontend: &dyn Frontend) -> Result<Vec<Candidat
 
 /// Selects solutions from the working directory or its repository. Returns `None` if the directory has no
 /// source code and the repository has no solution. Without a repository, `project` takes its place.
-fn repository(project: Option<&Path>, requested: &[&'static Challenge], work: Work<'_>) -> Result<Option<Selection>> {
+fn repository(
+    project: Option<&Path>,
+    requested: &[&'static Challenge],
+    work: Work<'_>,
+) -> Result<Option<Selection>> {
     let here = dunce::canonicalize(".")?;
     if is_host_checkout(&here) {
         return Ok(None);

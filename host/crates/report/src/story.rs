@@ -209,7 +209,11 @@ pub fn damage_notes(recording: &Recording) -> impl Iterator<Item = &Note> {
     let is_damage =
         |fault: &Span| describe_named(&fault.family).is_some_and(|row| row.damages == Some(Storage::File));
     let has_damage = recording.faults.iter().any(is_damage);
-    recording.messages.notes.iter().filter(move |note| has_damage && note.message.is_none() && note.timeout.is_none())
+    recording
+        .messages
+        .notes
+        .iter()
+        .filter(move |note| has_damage && note.message.is_none() && note.timeout.is_none())
 }
 
 /// Converts the simulator's notes about damaged files ([`damage_notes`]) to timeline events. The report shows

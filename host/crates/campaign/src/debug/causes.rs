@@ -2,8 +2,8 @@
 //! two events whose order matters. `glomers_search::why` runs the replays, and this module describes them.
 
 use anyhow::Result;
-use glomers_checker::checker::{Anomaly, Problem, Valid};
 use glomers_checker::checker::verdict::{Finding, seconds};
+use glomers_checker::checker::{Anomaly, Problem, Valid};
 use glomers_report::findings::{self, counted};
 use glomers_report::why::{Causes, Step};
 use glomers_report::{payload, story};
@@ -128,7 +128,10 @@ fn explain_faults(
     lines.push(format!("what {} changed:", if faults.len() == 1 { "it" } else { "the last one" }));
     lines.extend(changed.iter().map(|line| format!("  {line}")));
     let necessary_faults = faults.into_iter().map(|(step, _)| step).collect();
-    Ok(Explanation { lines, causes: Causes { necessary_faults, last_fault_changed: changed, ..Causes::default() } })
+    Ok(Explanation {
+        lines,
+        causes: Causes { necessary_faults, last_fault_changed: changed, ..Causes::default() },
+    })
 }
 
 /// The first line about a failure that may need faults.
@@ -136,7 +139,9 @@ fn conclusion(necessity: &Necessity, replays: usize) -> String {
     let (all, replays) = (counted(necessity.faults, "injected fault"), counted(replays, "replay"));
     let least = if necessity.undecided > 0 { "at least " } else { "" };
     match necessity.necessary.len() {
-        0 if necessity.needs_fault.is_none() => format!("it is unknown whether the bug needs a fault ({replays})"),
+        0 if necessity.needs_fault.is_none() => {
+            format!("it is unknown whether the bug needs a fault ({replays})")
+        }
         0 => format!("the bug needs a fault, but no necessary one was found among {all} ({replays})"),
         1 if necessity.faults == 1 => format!("the only injected fault is necessary ({replays}):"),
         1 => format!("{least}1 of {all} is necessary ({replays}):"),
@@ -159,7 +164,8 @@ fn describe_fault(failing: &Candidate, track: &Track, notes: &[Option<Note>], fa
             let planned = FaultEpisode::from_released(fault).span(track.nodes());
             // Only the recorded fault has the data that the disks lost.
             let recorded = track.recording.faults.iter().find(|span| {
-                (&span.family, span.from_ns, &span.nodes) == (&planned.family, planned.from_ns, &planned.nodes)
+                (&span.family, span.from_ns, &span.nodes)
+                    == (&planned.family, planned.from_ns, &planned.nodes)
             });
             Step { time_ns: fault.from_ns, text: story::fault_line(recorded.unwrap_or(&planned)) }
         }
@@ -178,7 +184,10 @@ fn explain_order(
 ) -> Result<Explanation> {
     let mut lines = vec![match faults {
         0 => "the bug needs no fault: the run has none".to_owned(),
-        _ => format!("the bug needs no fault: the run also fails without its {}", counted(faults, "injected fault")),
+        _ => format!(
+            "the bug needs no fault: the run also fails without its {}",
+            counted(faults, "injected fault")
+        ),
     }];
     let count = counted(replays.count(), "replay");
     let Some(Order { test, outcome, events, moved, moved_to_ns }) = order else {
@@ -206,9 +215,13 @@ fn describe_event(track: &Track, event: &Event) -> Step {
     let of_service = |message| {
         let (src, dest, kind) = (messages.src(message), messages.dest(message), messages.kind(message));
         let body = telling::short(&payload::readable(&messages.body(message)));
-        vec![format!("{}  {dest}  received {kind} #{message} from {src}", seconds(event.time_ns)), format!("    {body}")]
+        vec![
+            format!("{}  {dest}  received {kind} #{message} from {src}", seconds(event.time_ns)),
+            format!("    {body}"),
+        ]
     };
-    let lines = event.turn.map(|turn| telling::happened(track, turn)).or_else(|| event.message.map(of_service));
+    let lines =
+        event.turn.map(|turn| telling::happened(track, turn)).or_else(|| event.message.map(of_service));
     let escaped = lines.into_iter().flatten().map(|line| findings::line("", &line));
     Step { time_ns: event.time_ns, text: escaped.collect::<String>().trim_end().to_owned() }
 }

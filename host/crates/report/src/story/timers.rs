@@ -59,7 +59,9 @@ pub(super) fn lines(recording: &Recording, listed: &[Event], period_ns: &RangeIn
         }
         let effects = describe_effects(&recording.messages, turn);
         match timeouts.remove(&(time_ns, turn.node)) {
-            Some(calls) => add(time_ns, describe_timeout(recording, turn.node, &calls) + &effects, consequence, true),
+            Some(calls) => {
+                add(time_ns, describe_timeout(recording, turn.node, &calls) + &effects, consequence, true)
+            }
             None if consequence == Consequence::Nothing => {}
             None => {
                 let text = format!("{}: a timer fires{effects}", recording.about.nodes[turn.node]);
@@ -138,8 +140,8 @@ fn describe_effects(messages: &Journal, turn: &Turn) -> String {
         Some(fields) => format!("changes {}", list(fields.keys().map(|field| format!("`{field}`")), ", ")),
         None => "changes its state".to_owned(),
     });
-    let sent =
-        (!turn.messages().is_empty()).then(|| format!("sends {}", describe_messages(messages, turn.messages())));
+    let sent = (!turn.messages().is_empty())
+        .then(|| format!("sends {}", describe_messages(messages, turn.messages())));
     let effects: Vec<String> = change.into_iter().chain(sent).collect();
     if effects.is_empty() { String::new() } else { format!("; it {}", effects.join(" and ")) }
 }

@@ -146,7 +146,8 @@ fn try_move(
 fn moves(events: &[Event]) -> Vec<Move> {
     let is_operation = |place: &usize| matches!(events[*place].identity, Identity::Operation(_));
     let operations: Vec<usize> = (0..events.len()).filter(is_operation).collect();
-    let mut movable: Vec<usize> = (0..events.len()).filter(|place| events[*place].message.is_some()).collect();
+    let mut movable: Vec<usize> =
+        (0..events.len()).filter(|place| events[*place].message.is_some()).collect();
     movable.sort_by_cached_key(|place| {
         let gaps = operations.iter().map(|other| events[*other].time_ns.abs_diff(events[*place].time_ns));
         (gaps.min(), !is_operation(place))
@@ -227,7 +228,8 @@ fn events(candidate: &Candidate, run: &Run) -> Vec<Event> {
 fn identities(candidate: &Candidate, run: &Run) -> HashMap<MessageId, (Identity, u64)> {
     let (journal, test) = (&run.journal, &candidate.test);
     let nodes = test.options.nodes.len();
-    let network = Network::new(test.network.clone(), &test.options.nodes, (Links::none(nodes), Links::none(nodes)));
+    let network =
+        Network::new(test.network.clone(), &test.options.nodes, (Links::none(nodes), Links::none(nodes)));
     let requests = first_requests(candidate, run);
     let mut counts: HashMap<(u32, u32), u32> = HashMap::new();
     let mut identities = HashMap::new();

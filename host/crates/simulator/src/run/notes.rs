@@ -5,9 +5,9 @@ use glomers_checker::checker::verdict::seconds;
 
 use super::{Loop, NS_PER_MS, Phase};
 use crate::disks::Kept;
-use crate::{Run, Test};
 use crate::journal::{Journal, Link, Note};
 use crate::schedule::{Decision, Entry, Flaw, MessageFate, MessageName, server};
+use crate::{Run, Test};
 
 /// The largest schedule that gets notes. A longer one would not fit in a timeline.
 const MAX_ENTRIES: usize = 400;
@@ -39,7 +39,10 @@ impl Loop<'_> {
         let time_ns = self.world.since_load_ns();
         for &msg_id in self.nodes.cluster.timed_out_calls(node) {
             let text = format!("a call of {} times out", self.nodes.names[node]);
-            self.world.measured.notes.push(Note { timeout: Some((node, msg_id)), ..Note::new(time_ns, text) });
+            self.world
+                .measured
+                .notes
+                .push(Note { timeout: Some((node, msg_id)), ..Note::new(time_ns, text) });
         }
     }
 }
@@ -73,7 +76,8 @@ pub fn of_entries(test: &Test, entries: &[Entry], run: &Run) -> Vec<Option<Note>
 fn of_node_entry(test: &Test, entry: &Entry, run: &Run) -> Option<Note> {
     let names = &test.options.nodes;
     let time_of = |times: &[(usize, u64)], node: usize, nth: u32| {
-        let (_, time_ns) = times.iter().filter(|(other, _)| *other == node).nth((nth as usize).checked_sub(1)?)?;
+        let (_, time_ns) =
+            times.iter().filter(|(other, _)| *other == node).nth((nth as usize).checked_sub(1)?)?;
         Some(time_ns.saturating_sub(run.load_began_ns))
     };
     match *entry {
@@ -85,8 +89,10 @@ fn of_node_entry(test: &Test, entry: &Entry, run: &Run) -> Option<Note> {
             Some(Note::new(time_of(&run.journal.syncs, node, nth)?, text))
         }
         Entry::Crash { node, nth, ref kept } => {
-            let mut crashes =
-                run.disks.iter().filter(|((_, other), crash)| *other == node && !crash.unsynced_ns.is_empty());
+            let mut crashes = run
+                .disks
+                .iter()
+                .filter(|((_, other), crash)| *other == node && !crash.unsynced_ns.is_empty());
             let ((time_ns, _), crash) = crashes.nth((nth as usize).checked_sub(1)?)?;
             Some(Note::new(*time_ns, kept_writes(&names[node], kept, crash.unsynced_ns.len())))
         }

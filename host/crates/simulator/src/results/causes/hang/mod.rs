@@ -15,7 +15,7 @@ use self::chain::{Chain, Progress};
 use super::service_errors::{FailingCall, error_in};
 use super::{MAX_TYPE, could_always_reply, node_faults};
 use crate::Run;
-use crate::journal::calls::{self, Arrival, Call};
+use crate::journal::calls::{self, Call};
 use crate::network::DropReason;
 use crate::offence::{Kind, Offence};
 use crate::results::doubt::is_disturbed;
@@ -28,6 +28,9 @@ pub(super) const HANG: &str = "hang";
 const MAX_LINKS: usize = 8;
 const MAX_PLACES: usize = 5;
 const MAX_FRAMES: usize = 3;
+
+/// A message this soon after a request is very unlikely to come from a periodic timer.
+const PROMPT_NS: u64 = 1_000_000;
 
 /// The first hang of a run. The finding's messages are the chain.
 pub(super) fn first(calls: &[Call<'_>], run: &Run) -> Option<Finding> {
@@ -81,7 +84,9 @@ pub(super) fn first(calls: &[Call<'_>], run: &Run) -> Option<Finding> {
 /// cannot rule out a lost message.
 pub(super) fn never_answered(calls: &[Call<'_>], run: &Run) -> Option<String> {
     let requests = || calls.iter().filter(|call| is_client(call.src) && call.delivery.is_some());
-    let first = requests().find(|call| call.reply.is_none() && is_calm(call, run))?;
+    // A request that causes no message may only wait in a queue, behind a call that a partition has dropped.
+    let is_handled = |call: &Call<'_>| is_calm(call, run) && has_effect(call, PROMPT_NS, run);
+    let first = requests().find(|call| call.reply.is_none() && is_handled(call))?;
     let alike = || requests().filter(|call| call.kind == first.kind);
     let is_certain = could_always_reply(run) && run.offences.is_empty() && !run.faults.is_empty();
     (is_certain && alike().all(|call| call.reply.is_none())).then(|| {
@@ -152,18 +157,20 @@ fn may_be_disturbed(chain: &Chain<'_>, calls: &[Call<'_>], run: &Run) -> bool {
 fn is_always_ignored(chain: &Chain<'_>, calls: &[Call<'_>], run: &Run) -> bool {
     let ([root], journal) = (&chain.links[..], &run.journal) else { return false };
     let alike = || calls.iter().filter(|call| is_client(call.src) && call.kind == root.kind);
-    let has_effect = |arrival: Arrival| {
-        let mut soon =
-            journal.moments().take_while(|moment| moment.time_ns <= arrival.time_ns + chain.reaction_ns);
-        soon.any(|moment| {
-            let (src, dest) = journal.ends(moment.message);
-            moment.message >= arrival.next && src == root.dest && !is_client(dest)
-        })
-    };
     journal.reasons().iter().all(|reason| reason == DropReason::Partition.as_str())
         && alike().all(|call| call.reply.is_none())
         && alike().any(|call| is_calm(call, run))
-        && !root.delivery.is_some_and(has_effect)
+        && !has_effect(root, chain.reaction_ns, run)
+}
+
+/// Whether the receiver of a request sent a message to a node or a service within `reaction_ns` of its arrival.
+fn has_effect(request: &Call<'_>, reaction_ns: u64, Run { journal, .. }: &Run) -> bool {
+    let Some(arrival) = request.delivery else { return false };
+    let mut soon = journal.moments().take_while(|moment| moment.time_ns <= arrival.time_ns + reaction_ns);
+    soon.any(|moment| {
+        let (src, dest) = journal.ends(moment.message);
+        moment.message >= arrival.next && src == request.dest && !is_client(dest)
+    })
 }
 
 /// Whether a node may have replied with malformed or unflushed output, which another finding reports.
