@@ -12,8 +12,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::Result;
+use glomers_go_optimizer::KNOWN_VERSIONS as OPTIMIZED_GO_VERSIONS;
 use glomers_protocol::diagnostics;
-use glomers_runtime::sandbox::OPTIMIZED_GO_VERSIONS;
 
 use super::compiler::run_for_module;
 use super::files::{File, update};

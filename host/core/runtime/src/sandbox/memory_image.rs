@@ -12,7 +12,6 @@ use super::Mark;
 use super::segments::constant_offset;
 
 /// The size of a page of linear memory.
-/// The size of a page of linear memory.
 pub const PAGE_BYTES: usize = 1 << 16;
 
 /// The custom section that ends every component that [`MemoryImage::replace`] writes.

@@ -15,7 +15,7 @@ use wasm_encoder::{
 };
 use wasmparser::{ExternalKind, FunctionBody, Parser, Payload, TypeRef};
 
-use crate::sandbox::go_version;
+use crate::guest::producers;
 
 type Result<T> = std::result::Result<T, reencode::Error<Infallible>>;
 
@@ -25,7 +25,7 @@ const MEMORY: MemArg = MemArg { offset: 0, align: 0, memory_index: 0 };
 /// Rewrites a Go module so that its allocator exports call no imports. Any other module is returned
 /// unchanged.
 pub(super) fn wrap_exports(wasm: &[u8]) -> Result<Cow<'_, [u8]>> {
-    if go_version(wasm).is_none() {
+    if !producers(wasm).iter().any(|it| it.name == "Go" && it.version.contains("go1.")) {
         return Ok(Cow::Borrowed(wasm));
     }
     let mut module = Module::new();

@@ -26,6 +26,8 @@ use std::thread;
 use std::time::SystemTime;
 
 use bytesize::ByteSize;
+#[cfg(feature = "go-optimizer")]
+use glomers_go_optimizer as go;
 use wasmtime::component::Component;
 use wasmtime::{Engine, Module, Strategy};
 
@@ -36,7 +38,17 @@ use self::eviction::{is_artefact, is_key};
 pub use self::lease::{hold, release};
 use super::file_lock::FileLock;
 use super::functions::Functions;
-use super::{async_abi, engine, go, interpreter, segments};
+use super::{async_abi, engine, interpreter, segments};
+
+/// Without the optimizer, Go's code is compiled as it is, and has other cache keys.
+#[cfg(not(feature = "go-optimizer"))]
+mod go {
+    pub const VERSION: u32 = 0;
+
+    pub fn optimize(_wasm: &[u8]) -> Option<Vec<u8>> {
+        None
+    }
+}
 
 /// The default size limit, enough for a few thousand Rust plugins or ten Python plugins.
 const DEFAULT_MAX_BYTES: u64 = 1 << 30;

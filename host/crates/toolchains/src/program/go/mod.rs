@@ -177,7 +177,7 @@ fn partial_patch_note(version: &str, losses: &[&str]) -> Option<String> {
 
 fn untested_note(version: &str) -> Option<String> {
     let minor = crate::go::minor_version(&crate::tool::version_in(version)?);
-    (!glomers_runtime::sandbox::OPTIMIZED_GO_VERSIONS.contains(&minor)).then(|| {
+    (!glomers_go_optimizer::KNOWN_VERSIONS.contains(&minor)).then(|| {
         format!(
             "{version} is untested for programs: the host optimizes its code less, and a failure may lack the stacks of \
              goroutines. Use Go {}, or a newer host",

@@ -3,12 +3,12 @@
 
 use std::fmt::Write;
 
+use glomers_runtime::sandbox::Sandbox;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use wasmtime::{Engine, Instance, Module, Store};
 
 use super::optimize;
-use crate::sandbox::Sandbox;
 
 /// Builds a module whose function `run` has Go's dispatch loop. `$callee` unwinds at random, and `$panic`
 /// always does. Address 0 holds the state of a random generator, which decides the branches and so records

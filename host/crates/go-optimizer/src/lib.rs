@@ -2,6 +2,8 @@
 //!
 //! The rewritten module makes the same calls and leaves the same bytes in its memory, so runs and stored
 //! schedules do not change. A function of an unknown form stays as it is.
+//!
+//! The runtime's cache applies the rewrite before it compiles, if the runtime has the feature `go-optimizer`.
 
 mod bulk;
 mod function;
@@ -18,7 +20,7 @@ use wasmparser::{Chunk, CodeSectionReader, KnownCustom, Parser, Payload, TypeRef
 use self::function::Function;
 
 /// The optimizer's version, which is part of every cache key. Increase it when the output changes.
-pub(super) const VERSION: u32 = 1;
+pub const VERSION: u32 = 1;
 
 /// The minor versions of Go 1 whose runtime is known to resume functions only where `Function::is_entry`
 /// expects it.
@@ -26,7 +28,7 @@ pub const KNOWN_VERSIONS: RangeInclusive<u32> = 21..=26;
 
 /// Rewrites a Go module, or the Go modules of a component. Returns `None` if there is none, or if the input
 /// is malformed.
-pub(super) fn optimize(wasm: &[u8]) -> Option<Vec<u8>> {
+pub fn optimize(wasm: &[u8]) -> Option<Vec<u8>> {
     let (mut parser, mut offset) = (Parser::new(0), 0);
     let (mut output, mut is_changed) = (Vec::with_capacity(wasm.len()), false);
     let (version, mut imported) = (go_version(wasm), 0);
@@ -72,7 +74,7 @@ pub(super) fn optimize(wasm: &[u8]) -> Option<Vec<u8>> {
 }
 
 /// The minor version of the Go toolchain that linked a core module.
-pub(crate) fn go_version(wasm: &[u8]) -> Option<u32> {
+fn go_version(wasm: &[u8]) -> Option<u32> {
     let mut payloads =
         Parser::new(0).parse_all(wasm).map_while(Result::ok).take_while(|_| Parser::is_core_wasm(wasm));
     let fields = payloads.find_map(|payload| match payload {
