@@ -35,6 +35,15 @@ impl<E: Environment> Core<E> {
         list.and_then(|list| serde_json::from_slice(&list).ok()).unwrap_or_default()
     }
 
+    /// Whether these changes convert the disk: they delete a key, and the guest has declared a later format that
+    /// the disk does not have yet.
+    pub(in crate::node) fn is_conversion(&mut self, changes: &[Change]) -> bool {
+        let writes = self.gate.disk_format.as_ref().unwrap_or(&DiskFormat::FIRST).writes;
+        writes > DiskFormat::FIRST.writes
+            && changes.iter().any(|it| it.value.is_none())
+            && !self.stored_formats().contains(&writes)
+    }
+
     /// Stores the guest's format before a write reaches the disk. The guest is responsible for the data in
     /// lower formats, so only the higher ones stay in the list.
     pub(super) fn store_format(&mut self) {

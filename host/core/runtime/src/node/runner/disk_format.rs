@@ -18,11 +18,21 @@ impl<E: Environment> Runner<E> {
         })
     }
 
+    /// The format that `plugin` declares, and the highest stored format that it does not read. If the disk has no
+    /// stored format, `plugin` is not run, and counts as undeclared.
+    pub fn compare_formats(&mut self, plugin: &Plugin) -> (DiskFormat, Option<u32>) {
+        let stored = self.core().stored_formats();
+        let declared = stored.first().and_then(|_| self.declared_format(plugin)).unwrap_or(DiskFormat::FIRST);
+        let unread = stored.into_iter().rfind(|it| !declared.reads(*it));
+        (declared, unread)
+    }
+
     /// Fails unless `plugin` reads each format that is stored with the disk. The text lacks its subject.
     pub fn check_format(&mut self, plugin: &Plugin) -> Result<(), String> {
-        let stored = if plugin.has_disk() { self.core().stored_formats() } else { return Ok(()) };
-        let declared = stored.first().and_then(|_| self.declared_format(plugin)).unwrap_or(DiskFormat::FIRST);
-        let Some(format) = stored.into_iter().rfind(|it| !declared.reads(*it)) else { return Ok(()) };
+        if !plugin.has_disk() {
+            return Ok(());
+        }
+        let (declared, Some(format)) = self.compare_formats(plugin) else { return Ok(()) };
         Err(format!(
             "does not read format {format} of this node's disk. Run a version that does. If this one can read it, \
              declare that at the beginning of its `init`: send `operator` the message {{\"type\": \"declare\", \

@@ -13,6 +13,8 @@ use crate::sandbox::Trap;
 const MAX_CALLS: usize = 32;
 const MAX_BYTES: usize = 64 << 10;
 
+const DROPPED_CONVERSION: &str = "the new plugin's `init` converts the disk, but a swap drops the writes of `init`; convert in the start hook";
+
 /// A call into an instance while it starts.
 #[derive(Clone)]
 pub(in crate::node) enum Step {
@@ -104,12 +106,8 @@ impl<E: Environment> Runner<E> {
         let Recorder { core, tape } = instance.host();
         core.outbox.rewind(mark);
         let dropped = std::mem::replace(&mut core.scratch_disk, disk).unwrap_or_default().log;
-        let format = core.gate.disk_format.as_ref().map(|it| it.writes).filter(|it| *it > 1);
-        if dropped.iter().any(|it| it.value.is_none())
-            && format.is_some_and(|it| !core.stored_formats().contains(&it))
-        {
-            let text = "the new plugin's `init` converts the disk, but a swap drops the writes of `init`; convert in the start hook";
-            startup.loss = Some(text.to_owned());
+        if core.is_conversion(&dropped) {
+            startup.loss = Some(DROPPED_CONVERSION.to_owned());
         }
         startup.init_imports = tape.as_ref().map_or(0, |tape| tape.imports.len());
         let restored = prepared.and_then(|()| self.take_step(instance, Step::Restore, saved, startup));

@@ -28,10 +28,9 @@ pub fn check<E: Environment>(node: &mut Node<E>, previous: &Plugin) -> Result<()
         return Err(reason.clone());
     }
     // Equal formats are no evidence, because an author can forget to change the number.
-    let stored = runner.core().stored_formats();
-    let format = stored.first().and_then(|_| runner.declared_format(previous)).unwrap_or(DiskFormat::FIRST);
+    let (format, unread) = runner.compare_formats(previous);
     let writes = runner.core().gate.disk_format.as_ref().unwrap_or(&DiskFormat::FIRST).writes;
-    let doubt = match stored.iter().rfind(|it| !format.reads(**it)) {
+    let doubt = match unread {
         Some(unread) => format!("the previous version does not read format {unread}"),
         None if writes != format.writes && format.reads(writes) => return Ok(()),
         None if !knew_disk => {
