@@ -7,6 +7,7 @@ use glomers_protocol::quote;
 use rustc_hash::FxHashSet;
 
 use crate::guest::{Host, Plugin};
+use crate::node::core::Values;
 use crate::node::core::disk_format::DiskFormat;
 use crate::node::recorder::{Guide, Import, Kind};
 use crate::node::runner::Runner;
@@ -15,6 +16,8 @@ use crate::node::{Environment, Event, Node};
 
 /// The node serves nothing during a replay, so it does not begin one that would take longer than this.
 const MAX_REPLAY_NS: u64 = 10_000_000_000;
+
+const NOT_REPEATED: &str = "the previous version could not repeat the events since then";
 
 /// Returns why a rollback to `previous` could lose data on the disk, if it could.
 pub fn check<E: Environment>(node: &mut Node<E>, previous: &Plugin) -> Result<(), String> {
@@ -48,12 +51,20 @@ pub fn check<E: Environment>(node: &mut Node<E>, previous: &Plugin) -> Result<()
 /// Fails unless `previous` makes the same disk from the recorded events. The two versions may differ in
 /// everything else.
 pub fn compare_writes<E: Environment>(runner: &mut Runner<E>, previous: &Plugin) -> Result<(), String> {
+    runner.recording.as_ref().filter(|it| it.work_ns < MAX_REPLAY_NS).ok_or(NOT_REPEATED)?;
+    // A replay borrows the node's host, and with it the tape.
+    let tape = runner.guest.host().tape.as_ref();
+    let recorded = tape.map(|it| (it.imports.clone(), it.originals.clone())).unwrap_or_default();
     // If the recorded version read the clock or drew a number more often in an event, as a new log line does,
     // then either its first or its last readings were the additional ones.
     let mut surplus = Vec::new();
-    compare_replay(runner, previous, &[], &mut surplus).or_else(|doubt| {
+    compare_replay(runner, previous, &recorded, &[], &mut surplus).or_else(|doubt| {
         let is_ambiguous = surplus.iter().any(|readings| !readings.is_empty());
-        if is_ambiguous { compare_replay(runner, previous, &surplus, &mut Vec::new()) } else { Err(doubt) }
+        if is_ambiguous {
+            compare_replay(runner, previous, &recorded, &surplus, &mut Vec::new())
+        } else {
+            Err(doubt)
+        }
     })
 }
 
@@ -62,12 +73,10 @@ pub fn compare_writes<E: Environment>(runner: &mut Runner<E>, previous: &Plugin)
 fn compare_replay<E: Environment>(
     runner: &mut Runner<E>,
     previous: &Plugin,
+    (imports, originals): &(Vec<Import>, Values),
     omitted: &[Vec<u64>],
     surplus: &mut Vec<Vec<u64>>,
 ) -> Result<(), String> {
-    let is_quick = runner.recording.as_ref().is_some_and(|it| it.work_ns < MAX_REPLAY_NS);
-    let tape = runner.guest.host().tape.as_ref();
-    let (imports, originals) = tape.map(|it| (it.imports.clone(), it.originals.clone())).unwrap_or_default();
     let world = runner.core().present();
     let mut skipped = FxHashSet::default();
     // Returns false for an event that ends a call or a timer which only the recorded version has started.
@@ -87,7 +96,7 @@ fn compare_replay<E: Environment>(
     let mut guide = Guide::default();
     begin(&mut guide, 0..first, &Event::Inspect);
     let replay = runner.with_guided_instance(previous, world, Some(guide), |runner, instance| {
-        let recording = runner.recording.as_deref().filter(|_| is_quick)?;
+        let recording = runner.recording.as_deref()?;
         for step in &recording.steps {
             // The writes of `init` do not outlast the next step.
             if !matches!(step, Step::Event(_) | Step::Start) {
@@ -116,7 +125,7 @@ fn compare_replay<E: Environment>(
         begin(instance.host().tape.as_mut()?.guide.as_mut()?, 0..0, &Event::Inspect);
         instance.host().core.scratch_disk.take()
     });
-    let replay = replay.ok_or("the previous version could not repeat the events since then")?;
+    let replay = replay.ok_or(NOT_REPEATED)?;
     let mut values = replay.values.into_iter();
     let changed =
         values.find(|(key, value)| !matches!(runner.core().disk_read(key), Ok(Ok(it)) if it == *value));
