@@ -3,7 +3,7 @@
 use super::background::Background;
 use super::handover::Baseline;
 use super::handover::restart::DiskChecks;
-use super::handover::watched::FailedRestart;
+use super::handover::watched::RestartResult;
 use super::model::{Rules, SwapModel};
 use super::request::audit::Audit;
 use crate::node::Environment;
@@ -20,8 +20,8 @@ pub(in crate::node) struct History {
     /// The versions that have run since the last disk write before the recording began.
     pub(super) disk_readers: Vec<blake3::Hash>,
     pub(super) audit: Option<Audit>,
-    /// The running check of a restart, with the version that it checks. Its result is the failure.
-    pub(super) restart_check: Option<([u8; 32], Background<Option<FailedRestart>>)>,
+    /// The running check of a restart, with the version that it checks.
+    pub(super) restart_check: Option<([u8; 32], Background<RestartResult>)>,
     /// When the node last stopped serving for an attempt or a crash, on the environment's clock.
     pub(super) paused_ns: u64,
 }

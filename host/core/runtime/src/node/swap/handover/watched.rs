@@ -27,6 +27,15 @@ pub enum FailedRestart {
     Loss(String),
 }
 
+/// What the check of a restart has found.
+#[derive(Serialize, Deserialize)]
+pub(in crate::node::swap) enum RestartResult {
+    Passed,
+    /// The live state differs from a restart, but would in the previous version too.
+    DiffersByDesign,
+    Failed(FailedRestart),
+}
+
 /// Makes a trial start, in the background if the node can fork. Call this again after each of the node's
 /// alarms, until the result is ready.
 pub fn try_restart<E: Environment>(node: &mut Node<E>) -> Poll<Option<FailedRestart>> {
@@ -34,8 +43,8 @@ pub fn try_restart<E: Environment>(node: &mut Node<E>) -> Poll<Option<FailedRest
     let version = plugin.version();
     // A result is stale if the node has swapped since its check began.
     if node.history.restart_check.as_ref().is_none_or(|(checked, _)| *checked != version) {
-        let check =
-            node.history.disk_checks.are_required.then(|| Background::fork(node, &plugin, failed_restart));
+        let previous = node.swapper.fallbacks().last().unwrap_or(&plugin).clone();
+        let check = node.history.disk_checks.are_required.then(|| Background::fork(node, &previous, check));
         node.history.restart_check = check.flatten().map(|check| (version, check));
     }
     let result = match &mut node.history.restart_check {
@@ -43,15 +52,29 @@ pub fn try_restart<E: Environment>(node: &mut Node<E>) -> Poll<Option<FailedRest
         None => None,
     };
     node.history.restart_check = None;
-    let failure = result.unwrap_or_else(|| failed_restart(node));
-    if let Some(FailedRestart::Crash(_)) = failure {
-        node.history.disk_checks.unstartable = Some(version);
+    Poll::Ready(match result.unwrap_or_else(|| check(node)) {
+        RestartResult::Passed => None,
+        RestartResult::DiffersByDesign => {
+            node.history.disk_checks.durable.retain(|it| it.0 != version);
+            None
+        }
+        RestartResult::Failed(failure) => {
+            if let FailedRestart::Crash(_) = failure {
+                node.history.disk_checks.unstartable = Some(version);
+            }
+            Some(failure)
+        }
+    })
+}
+
+fn check<E: Environment>(node: &mut Node<E>) -> RestartResult {
+    match failed_restart(node) {
+        None => RestartResult::Passed,
+        Some(FailedRestart::Loss(_)) if restarts_as_before(node) == Some(true) => {
+            RestartResult::DiffersByDesign
+        }
+        Some(failure) => RestartResult::Failed(failure),
     }
-    if matches!(failure, Some(FailedRestart::Loss(_))) && restarts_as_before(node) == Some(true) {
-        node.history.disk_checks.durable.retain(|it| it.0 != version);
-        return Poll::Ready(None);
-    }
-    Poll::Ready(failure)
 }
 
 /// Whether the previous version would have written the same, and would recover the same from it. The live state
