@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use glomers_test_support::plugins::plugin;
 use rustix::process::Signal;
+use serde_json::json;
 
 use super::conversation::{Conversation, Node, with_ulimit};
 
@@ -54,6 +55,25 @@ fn what_was_synced_is_there_after_the_end_of_the_process() {
     second.script(&format!(r#"{{"do":"disk_scan","start":"","end":null,"limit":9}},{}"#, read("b")));
     second.expect_told(r#"{"keys":["a","b"]}"#);
     second.expect_told(r#"{"read":"b","found":"2"}"#);
+}
+
+#[test]
+fn a_start_on_a_disk_of_an_unread_format_is_refused_and_is_no_crash() {
+    let data = tempfile::tempdir().unwrap();
+    let mut first = node(data.path(), &[]);
+    let declaration = json!({"type": "declare", "disk": {"writes": 2}}).to_string();
+    let declare = json!({"do": "send", "dest": "operator", "body": declaration});
+    first.script(&format!("{declare},{},{SYNC}", write("a", "1")));
+    first.expect_told(r#"{"call":1}"#);
+    first.expect_told(r#"{"answered":1,"body":"null"}"#);
+    killed(first);
+
+    let mut second = Node::with("puppet", &["--data", data.path().to_str().unwrap()]);
+    second.request(1, r#"{"type":"init","node_id":"n1","node_ids":["n1","n2","n3"]}"#);
+    let ending = second.finish();
+    assert_eq!(ending.status.code(), Some(1));
+    let refusal = "n1 ERROR host: the start was refused: the plugin does not read format 2";
+    assert!(ending.stderr.contains(refusal) && !ending.stderr.contains("crashed"), "{}", ending.stderr);
 }
 
 #[test]

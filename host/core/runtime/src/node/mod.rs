@@ -64,6 +64,7 @@ pub struct Node<E: Environment> {
     /// retried.
     is_too_large: bool,
     has_trapped_in_inspect: bool,
+    is_start_refused: bool,
 }
 
 enum Phase {
@@ -97,6 +98,7 @@ pub fn new_node<E: Environment>(
         history,
         is_too_large: false,
         has_trapped_in_inspect: false,
+        is_start_refused: false,
     })
 }
 
@@ -328,6 +330,7 @@ impl<E: Environment> Node<E> {
         self.runner.node_ids =
             intern_node_ids(json::field(message.body, "node_ids").expect("it has just been read"));
         let readable = self.runner.check_format(&self.runner.plugin.clone());
+        self.is_start_refused = readable.is_err();
         let settings = std::mem::take(&mut self.runner.settings);
         self.core().calls.begin_incarnation(src);
         let started = with_context(&init.node_id, &init.node_ids, &settings, |context| {
@@ -504,6 +507,11 @@ impl<E: Environment> Node<E> {
         let core = self.core();
         core.outbox.date_reply(mark, core.now_ns);
     }
+}
+
+/// Whether the node has ended at `init` because its plugin does not read the format of its disk.
+pub fn is_start_refused<E: Environment>(node: &Node<E>) -> bool {
+    node.is_start_refused
 }
 
 /// The number of successful replies that a node has dropped because their requests had timed out.

@@ -1,7 +1,7 @@
 //! A node's work between messages: it completes disk syncs, fires timers, and swaps its plugin.
 
-use glomers_runtime::guest::Trap;
-use glomers_runtime::node::{Environment, Node, SwapOptions};
+use glomers_runtime::guest::{Level, Origin, Trap};
+use glomers_runtime::node::{Environment, Node, SwapOptions, is_start_refused};
 
 use super::disk::FileDisk;
 use super::environment::{Process, file_disk};
@@ -58,5 +58,9 @@ pub fn fire(node: &mut Node<Process>) -> Result<(), Fatal> {
 
 /// Logs why the node with this name has ended.
 pub fn report_fatal(node: &mut Node<Process>, name: &str, (occasion, trap): &Fatal) {
-    node.environment().report(name, occasion, trap);
+    if is_start_refused(node) {
+        node.environment().log(name, Level::Error, Origin::Host, &format!("the start was refused: {trap}"));
+    } else {
+        node.environment().report(name, occasion, trap);
+    }
 }
