@@ -3,9 +3,10 @@
 
 use std::borrow::Cow;
 
-use memchr::{memchr2, memchr3};
+use memchr::memchr3;
 
 use super::Body;
+use super::json::closing_quote;
 
 /// Returns the last `type` of a body, if that is a string. The result is unspecified if `body` is not a JSON
 /// object.
@@ -42,14 +43,7 @@ fn skip_space(bytes: &[u8], at: usize) -> usize {
 
 /// Returns the offset after the closing quote of the string that begins at `start`.
 fn end_of_string(bytes: &[u8], start: usize) -> Option<usize> {
-    let mut at = start + 1;
-    loop {
-        at += memchr2(b'"', b'\\', bytes.get(at..)?)?;
-        if bytes[at] == b'"' {
-            return Some(at + 1);
-        }
-        at += 2;
-    }
+    closing_quote(bytes, start + 1).map(|quote| quote + 1)
 }
 
 /// Returns the offset after the value that begins at `start`.
