@@ -302,10 +302,11 @@ impl Server {
         let now_ns = self.node.environment().now_ns();
         let started = self.node.receive(now_ns, &init).map_err(|trap| ("during startup".to_owned(), trap));
         self.health.lock().is_serving = started.is_ok();
+        started?;
         let (cluster, server) = (self.names.cluster(), server_name(&self.client));
         self.node
             .log(Level::Info, &format!("serving in the cluster {cluster} through the NATS server {server}"));
-        started
+        Ok(())
     }
 
     async fn wait(

@@ -66,7 +66,9 @@ impl Doubts {
         };
         keep_lowest(&mut self.first, test.seed, doubt.clone());
         let is_checked = !results.warnings.iter().any(|warning| warning.says_that_nothing_was_judged());
-        if is_checked && results.availability.ok_fraction >= Self::MIN_AVAILABILITY {
+        // A run with one main fault has so few requests that a single failover can fail most of one kind.
+        let is_sparse = test.variation.plot.is_some();
+        if is_checked && !is_sparse && results.availability.ok_fraction >= Self::MIN_AVAILABILITY {
             keep_lowest(&mut self.first_unexplained, test.seed, doubt.clone());
         }
     }

@@ -241,7 +241,9 @@ fn write_schedule(test: &Test, header: &Header, run: &Run, folder: &Path) -> Res
         header.test.push_str(" --protocol-violations auto");
     }
     if let Some(load_ns) = livelock::shortened_load_ns(test, run) {
-        header.test.push_str(&format!(" --time-limit {}", load_ns as f64 / 1e9));
+        // With a fixed time limit, a swarm would not extend the recovery time again.
+        let (load, recovery_ms) = (load_ns as f64 / 1e9, test.liveness.recovery_time_ns / 1_000_000);
+        header.test.push_str(&format!(" --time-limit {load} --recovery-time {recovery_ms}ms"));
     }
     header.record_models(test, &*workload);
     scenario::write(&mut out, &header, names, run.decisions(&test.options, &*workload))?;
