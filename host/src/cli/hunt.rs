@@ -39,17 +39,18 @@ const SUITE: &str = "host hunt";
 
 /// Search for bugs with randomized faults and configurations.
 ///
-/// Accepts the flags of `host test`. Flags that you pass apply to all runs; the rest are randomized per
-/// seed, as with --swarm and --strategies. Every run ends with a liveness check. Each kind of anomaly is
-/// reported once, with a shrunk counterexample, and a summary shows what the search covered. Ctrl-C stops
-/// the search and keeps its results.
+/// Accepts the flags of `host test`. A flag that you pass applies to all runs. Each run's seed chooses the
+/// options that you leave unset, as with --swarm and --strategies. By default, every run ends with a liveness
+/// check. The hunt reports each kind of anomaly once, and shrinks the first five findings. A summary shows
+/// what the search covered. Ctrl-C stops the search and keeps its results.
 ///
 /// Exit status: 0 nothing found, 1 violation found, 2 no verdict, 254 bad arguments, 255 error.
 #[derive(Args)]
 pub(super) struct Arguments {
     /// Time limit for the search, including its preparation and shrinking.
     ///
-    /// Takes a duration such as `30s` or `10m`. Defaults to 60s, or 5m for a server.
+    /// Takes a duration such as `30s` or `10m`. Defaults to 60s, or 5m for a server. The first build does not
+    /// count towards the limit.
     #[arg(long = "for", value_name = "TIME", value_parser = duration, help_heading = "Hunt")]
     budget: Option<Duration>,
 
@@ -71,16 +72,17 @@ pub(super) struct Arguments {
     #[arg(long, help_heading = "Hunt")]
     first: bool,
 
-    /// Save counterexamples and progress in DIR, and resume.
+    /// Save findings and progress in DIR for later hunts.
     ///
-    /// A later hunt first replays the scenarios in DIR, then continues with the next untried seed.
+    /// The hunt saves each finding as a scenario. A later hunt with the same DIR first replays those
+    /// scenarios, and then continues with the next untried seed.
     #[arg(long, value_name = "DIR", help_heading = "Hunt")]
     corpus: Option<PathBuf>,
 
     /// Run only shard I of N, to split a hunt across machines.
     ///
-    /// The shard tries every N-th seed, starting with the I-th. To merge the corpora of the shards, copy
-    /// them into one directory.
+    /// The shard tries only the seeds that are congruent to I modulo N. To merge the results of the shards,
+    /// copy the files of their --corpus directories into one directory.
     #[arg(long, value_name = "I/N", default_value = "1/1", help_heading = "Hunt")]
     shard: Shard,
 

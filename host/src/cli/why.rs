@@ -45,13 +45,15 @@ const LIKELY: f64 = 0.9;
 
 /// Find the faults and events that caused a failure.
 ///
-/// First replays the run without its faults, to find those that are necessary and what the last one changed.
-/// If none is, it looks for two events whose order matters.
+/// The command first replays the run with fewer faults, to find the faults that the failure needs. It shows
+/// how the last necessary fault changed the run. If the failure needs no fault, the command looks for two
+/// events whose order matters.
 ///
-/// Then replays the run up to a point, continues it with other seeds, and counts how often the same anomaly
-/// appears. It samples many points, most densely where that probability changes. It prints the events at
-/// which the probability jumps, with the state that they changed, and adds the curve to the report. Ctrl-C
-/// stops the search and prints the results so far.
+/// The command then replays the run up to a chosen time, and continues from there with other seeds. The share
+/// of these continuations that show the same anomaly estimates the probability of failure at that time. The
+/// command samples many times, most densely where the probability changes. It prints the events at which the
+/// probability jumps, and the state that those events changed. It also adds a graph of the probability to the
+/// report. Ctrl-C stops the search and prints the results so far.
 ///
 /// Exit status: 0 done, 254 bad arguments, 255 error.
 #[derive(Args)]
@@ -65,12 +67,12 @@ pub(super) struct Arguments {
 
     /// Time limit for the search.
     ///
-    /// Takes a duration such as `30s` or `10m`. The search for necessary faults gets at most half. A search that finishes within the limit gives the same
-    /// result every time.
+    /// Takes a duration such as `30s` or `10m`. The search for necessary faults gets at most half of this
+    /// time. A search that finishes within the limit gives the same result every time.
     #[arg(long, value_name = "TIME", default_value = "120s", value_parser = duration)]
     budget: Duration,
 
-    /// Directory for the run, if it is not already in a store.
+    /// Where to store the run, unless it is already stored.
     #[arg(long, value_name = "DIR", default_value = "store")]
     store: PathBuf,
 }

@@ -34,16 +34,19 @@ const MAX_WARNINGS: usize = 3;
 
 /// Rebuild and test a plugin, program or server on every save
 ///
-/// After each save, prints which tests pass, which metrics changed, and the first failure, shrunk. It watches
-/// every file that the build reads, including those of local dependencies. Press Ctrl-C to stop.
+/// After each save, the command prints which tests pass and which metrics changed. It also shrinks and prints
+/// the first failure. It watches every file that the build reads, including the files of local dependencies.
+/// Press Ctrl-C to stop.
 ///
-/// The tests are listed in the plugin's host.toml, each as flags of `host test`:
+/// The plugin's host.toml lists the tests. Each test is a string of flags for `host test`:
 /// `tests = ["-w echo", "-w broadcast --seeds 10"]`.
 ///
-/// With a `[server]` table in host.toml, it tests that server, and also watches its client and its files.
+/// If host.toml has a `[server]` table, the command tests that server. It then also watches the server's
+/// client program and the server's files.
 ///
 /// `host dev 3c` reruns a Gossip Glomers challenge instead, on the solution that `host challenges` finds
-/// here. In the root of a repository of plugins, `host dev` reruns all their challenges.
+/// here. In the root of a repository with several plugins, `host dev` reruns the challenges that those
+/// plugins solve.
 ///
 /// Rust plugins get a quick, lightly optimised build with debug checks. Use `host build --release` for an
 /// optimised one.
@@ -51,15 +54,15 @@ const MAX_WARNINGS: usize = 3;
 pub(super) struct Arguments {
     /// Directory of the plugin, a .wasm or .wat file, or a challenge such as `3c`
     ///
-    /// A file is tested whenever it changes. Its host.toml is the one beside it, or else the one in the
-    /// working directory.
+    /// If PATH is a file, the command tests that file whenever it changes. The command reads the host.toml
+    /// beside the file, or else the host.toml in the working directory.
     #[arg(value_name = "PATH", default_value = ".")]
     path: PathBuf,
 
     /// Test an ordinary Maelstrom program instead of a plugin
     ///
-    /// Takes a source directory, a source file, a WASI command or the TOML file of a server. The positional
-    /// PATH is then only the directory of host.toml.
+    /// Takes a source directory, a source file, a WASI command or the TOML file of a server. With this
+    /// flag, the positional PATH only names the directory that holds host.toml.
     #[arg(long, value_name = "PATH")]
     program: Option<PathBuf>,
 

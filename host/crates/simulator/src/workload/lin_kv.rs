@@ -56,7 +56,7 @@ const SPARE_KEY: i64 = 1_000_000;
 pub struct Flags {
     /// Number of distinct values that lin-kv clients write.
     ///
-    /// More values make a wrong read easier to detect, but fewer compare-and-sets succeed.
+    /// With more values, the checker detects a wrong read more easily, but fewer compare-and-sets succeed.
     #[arg(long, value_name = "N", default_value_t = 5, help_heading = "Load",
         value_parser = clap::value_parser!(i64).range(1..))]
     pub values: i64,

@@ -39,14 +39,15 @@ pub struct Flags {
     pub kafka_start: KafkaStart,
     /// Send keys and values that serializers often corrupt.
     ///
-    /// The checker verifies that they come back unchanged. KINDS is a comma-separated list; without it, all
-    /// kinds are used.
+    /// The checker verifies that the nodes return these keys and values unchanged. KINDS is a comma-separated
+    /// list. If you omit KINDS, the clients send all kinds.
     #[arg(long, value_name = "KINDS", value_delimiter = ',', num_args = 0..=1, help_heading = "Load",
         default_missing_value = "floats,big-integers,unicode,large,nested")]
     pub awkward_values: Vec<ValueKind>,
     /// Set an option of a workload component.
     ///
-    /// `host inspect` lists the options of a workload. Can be repeated.
+    /// A workload component is a custom workload, compiled to WebAssembly. `host inspect` lists its options.
+    /// You can repeat this flag.
     #[arg(long = "option", value_name = "NAME=VALUE", value_parser = option, help_heading = "Load")]
     #[serde(rename = "option")]
     pub options: Vec<(String, String)>,

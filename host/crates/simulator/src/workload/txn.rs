@@ -23,20 +23,20 @@ pub struct Flags {
     #[arg(long, value_name = "N", default_value_t = 10, help_heading = "Load")]
     pub key_count: usize,
 
-    /// Maximum number of micro-operations in a transaction.
+    /// Maximum number of reads and writes in a transaction.
     #[arg(long, value_name = "N", default_value_t = 4, help_heading = "Load")]
     pub max_txn_length: usize,
 
     /// Maximum number of writes to a key (kafka, transactions).
     ///
-    /// A new key then replaces it.
+    /// When a key has had this many writes, the clients use a new key instead.
     #[arg(long, value_name = "N", default_value_t = 16, help_heading = "Load")]
     pub max_writes_per_key: u64,
 
     /// Consistency models that transactions or registers must satisfy.
     ///
-    /// Takes a comma-separated list. lin-kv takes `linearizable`, or `durable-writes` for a store whose reads
-    /// may be stale.
+    /// Takes a comma-separated list. For the lin-kv workload, pass `linearizable`, or pass `durable-writes`
+    /// if the store's reads may be stale.
     #[arg(long, value_name = "M,M", default_value = "strict-serializable", help_heading = "Verdict")]
     pub consistency_models: String,
 }
