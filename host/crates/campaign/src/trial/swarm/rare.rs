@@ -66,7 +66,8 @@ impl Swarm {
     }
 
     fn single_message(&self, test: &Test, rng: &mut Stream) -> Option<Plot> {
-        let delay_ms = match rng.random_ratio(1, 8) && self.allows_long_runs(test) {
+        let can_be_late = test.faults.has(Fault::Slow) || test.faults.has(Fault::Duplicate);
+        let delay_ms = match rng.random_ratio(1, 8) && can_be_late && self.allows_long_runs(test) {
             true => log_uniform(rng, 2 * LONG_DELAY_MS, MAX_DELAY_MS),
             // A delay that outlasts a timeout exposes more bugs than a short one.
             false => log_uniform(rng, 2, LONG_DELAY_MS).max(log_uniform(rng, 2, LONG_DELAY_MS)),

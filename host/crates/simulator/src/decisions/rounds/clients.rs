@@ -42,7 +42,7 @@ impl Rounds {
         for _ in 0..if self.habits.gives_up { MAX_PERIODS } else { 0 } {
             // Half of the timeouts end between two steps of a request that meets no fault.
             let timeout_ms = match rng.random() {
-                true => rng.random_range(1..=6 * style.hop_ns / NS_PER_MS),
+                true => rng.random_range(1..=MAX_PATIENCE_MS.min(6 * style.hop_ns / NS_PER_MS)),
                 false => log_uniform(rng, 4, MAX_PATIENCE_MS),
             };
             let nodes =
