@@ -84,8 +84,8 @@ impl Request {
                 return;
             }
             spec.vary.clear();
-            // These two limits also apply to workload components, so allow them unless the workload is built
-            // in.
+            // The memory limit and the event timeout also apply to workload components. Reject them only if
+            // the workload is built in.
             if workload::Descriptor::named(&spec.workload).is_some() {
                 spec.max_memory = default.max_memory;
                 spec.event_timeout = default.event_timeout;

@@ -8,7 +8,7 @@ use crate::trial::Outcome;
 use crate::trial::spec::TestSpec;
 use crate::verdict::is_limitation;
 
-/// The last flags of a suggested command for a native run. The path of the executable follows them.
+/// The flags at the end of a suggested command for a native run, just before the path of the executable.
 pub(crate) const NATIVE_FLAG: &str = "--run-here --bin";
 
 /// Suggests a command that repeats a failed run on native processes. Returns `None` unless the nodes were

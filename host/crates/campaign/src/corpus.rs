@@ -76,8 +76,8 @@ impl ReplaySummary {
             (Verdict::Missed, _) => {
                 self.failures.push(format!("missed {}", targets::named(&criteria.missed(results))));
             }
-            // The scenario's bug is fixed. This includes a replay that is invalid only because too few
-            // operations succeeded, which is normal for a shrunk run.
+            // The scenario's bug is fixed. A replay also counts as fixed if its only violation is that too
+            // few operations succeeded, which is normal for a shrunk run.
             (Verdict::Unexpected, Some(_)) if results.valid == Valid::True || results.is_merely_undone() => {}
             _ if gravest.is_some() => self.failures.extend(gravest),
             _ => {
@@ -89,8 +89,8 @@ impl ReplaySummary {
 }
 
 impl Corpus {
-    /// Opens or creates a corpus. Also returns the tally from which the hunt resumes, which is `fresh` if the
-    /// corpus has no progress for this version of the code.
+    /// Opens or creates a corpus, and also returns the tally from which the hunt resumes. If the corpus has
+    /// no progress for this version of the code, the returned tally is `fresh`.
     pub fn open(
         campaign: &Campaign<'_>,
         folder: &Path,
@@ -169,8 +169,10 @@ impl Corpus {
         Ok(before)
     }
 
-    /// Advances `tally.next` past the seeds that hunts with a different shard count have tried, unless the
-    /// user passed a different `--seed`. Returns the number of runs that other shards have recorded.
+    /// Reads the progress files of other shards, and returns their total number of runs.
+    ///
+    /// If a file comes from a hunt with a different shard count, advances `tally.next` past the seeds that
+    /// hunt tried. No seeds are skipped if the user passed a `--seed` that differs from the one in the file.
     fn skip_other_shards(&self, tally: &mut Tally) -> Result<u64> {
         let mut runs = 0;
         for file in self.files(PROGRESS)?.into_iter().filter(|file| *file != self.progress_file()) {

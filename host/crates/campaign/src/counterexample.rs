@@ -83,8 +83,9 @@ impl Replay {
     /// later replay. Otherwise, for example, the history would still show the healing of a fault that
     /// shrinking has removed.
     ///
-    /// `known` holds the [fingerprints](crate::trial::rerun::fingerprint) of earlier runs. If this run
-    /// matches one of them, state inspection has not changed it, and no second run is needed to check that.
+    /// `known` holds the [fingerprints](crate::trial::rerun::fingerprint) of earlier runs. A matching
+    /// fingerprint proves that inspecting node states did not change this run, which saves a second run
+    /// without inspection.
     pub fn of(
         spec: &TestSpec,
         trial: &Trial,
@@ -118,8 +119,8 @@ impl Replay {
             None => problem.kind.title().to_owned(),
         };
         if problem.kind.is_mere_unavailability() {
-            // When operations merely failed, the nodes' error replies explain why, so add them to the
-            // description.
+            // If the problem is only that operations failed, add the nodes' error replies to the description,
+            // because they give the reason.
             let errors =
                 outcome.results.errors.findings.iter().find(|finding| finding.kind == Anomaly::ErrorReply);
             text.extend(errors.map(|finding| findings::line("  ", &finding.text)));

@@ -19,7 +19,7 @@ pub(super) struct Deadline {
     /// Set shortly after the deadline expires. Runs in progress then stop early, and their results must be
     /// discarded.
     pub cancelled: Arc<AtomicBool>,
-    /// Dropping this sender ends the watcher thread, which sets `cancelled`.
+    /// The watcher thread sets `cancelled` when the deadline expires. Dropping this sender ends the thread.
     _watcher: Sender<()>,
 }
 

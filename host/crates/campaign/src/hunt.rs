@@ -32,8 +32,8 @@ const SHRINK_TIME_PER_FINDING: Duration = Duration::from_secs(20);
 /// The maximum number of findings that a hunt shrinks. Further findings are stored without shrinking.
 const MAX_SHRUNK: usize = 5;
 
-/// A hunt with fewer runs than this has hardly searched: a third of the mutants in the bug benchmark need
-/// more runs to be found.
+/// A passing hunt with fewer runs than this is weak evidence. A third of the deliberately injected bugs in
+/// the bug benchmark take more runs to find.
 const FEW_RUNS: u64 = 100;
 
 /// The options of a hunt: its limits, its corpus and its shard.
@@ -81,7 +81,8 @@ pub struct HuntSummary {
     pub findings: Vec<Found>,
     /// The reason why the hunt cannot pass even if it finds nothing, if there is such a reason.
     pub inconclusive: Option<Inconclusive>,
-    /// A seed and an explanation, if that seed's run shows that a pass would be weak evidence.
+    /// If a run found no violation but is weak evidence of correctness, its seed and the reason for the
+    /// doubt.
     pub doubt: Option<(u64, String)>,
     /// The combinations of enabled faults that did not occur in any run of this hunt.
     pub unreached: Vec<Combination>,

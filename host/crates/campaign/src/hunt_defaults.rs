@@ -41,15 +41,15 @@ const USUAL_WITH_DISK: [Fault; 2] = [Fault::Kill, Fault::SlowDisk];
 const USUAL_WITH_SOCKETS: [Fault; 1] = [Fault::Reset];
 const USUAL_WITH_BOTH: [Fault; 1] = [Fault::KillProcess];
 
-/// How far wall clocks differ by default. A node that waits for its clock to catch up after a step of this size
-/// still recovers within the default recovery time.
+/// The default for the maximum difference between wall clocks. If a node's clock jumps back this far and the
+/// node waits for it to catch up, the node still recovers within the default recovery time.
 const USUAL_SKEW: Duration = Duration::from_secs(240);
 
 /// The maximum time to wait for recovery when measuring the failover time.
 const MAX_FAILOVER: Duration = Duration::from_secs(60);
 
-/// If failover after a partition takes at least this many times as long as failover after a crash, most runs
-/// are scaled to the shorter time, and only a few to the longer time.
+/// A threshold for the ratio of the failover time after a partition to the failover time after a crash. At or
+/// above it, most runs take their length from the shorter time, and only a few from the longer time.
 const SLOW_FAILOVER_RATIO: u64 = 4;
 
 /// Adds a hunt's default options to `spec`, and returns the trial for the hunt. `build` creates a trial from
@@ -68,8 +68,8 @@ pub(crate) fn add_flags(spec: &mut TestSpec) {
         spec.swarm = Some(Parts::ALL);
         spec.strategies.get_or_insert_with(|| DEFAULT_STRATEGIES.parse().expect("the strategies exist"));
     }
-    // Make the delays that the hunt chooses end with the faults, because a node cannot be expected to recover
-    // on a network that is slower than its timeouts. Delays that the user set stay in effect.
+    // When the faults end, also end the delays that the hunt chose. A node cannot be expected to recover on a
+    // network that is slower than its timeouts. Delays that the user set stay in effect.
     let chooses_delays = spec.strategies.is_some() || spec.swarm.is_some_and(|parts| parts.configurations);
     if chooses_delays && spec.transient_delays.is_empty() {
         let is_free =

@@ -102,8 +102,8 @@ impl Plan {
         checks::check(&request, goal, loader)?;
         let mut spec = request.spec.clone();
         request.source.complete(&mut spec, matches!(goal, Goal::Replay(_)));
-        // A schedule with a plugin hash was recorded, not written by hand. If it lacks the version of a
-        // model, it was recorded under version 1 of that model.
+        // A schedule with a plugin hash was recorded, not written by hand. If it has no version flag for a
+        // set of simulator rules, such as `--run-model`, it was recorded under version 1 of those rules.
         if let Goal::Replay(scenario) = goal
             && scenario.header.plugin.as_ref().is_some_and(|plugin| plugin.hash.is_some())
         {

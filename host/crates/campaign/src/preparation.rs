@@ -2,8 +2,8 @@
 //! the runs that choose the hunt's defaults.
 //!
 //! These runs count towards the hunt's time limit. If the limit cuts one of them short, the hunt does not
-//! search at all. Otherwise the chosen defaults, and so the runs of the search, would depend on the speed of
-//! the machine.
+//! search at all. A search would use defaults chosen from an incomplete run, so its results would depend on
+//! the speed of the machine.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -28,7 +28,7 @@ pub(crate) struct Preparation {
     pub elapsed: Duration,
     /// If the hunt cannot search at all, the reason.
     pub obstacle: Option<Inconclusive>,
-    /// If the hunt can search but must not pass, even without a finding, the reason.
+    /// If set, the hunt still searches, but it is inconclusive for this reason if it finds nothing.
     pub doubt: Option<Inconclusive>,
 }
 

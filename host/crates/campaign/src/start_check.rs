@@ -68,8 +68,9 @@ pub(crate) fn run(
             return Ok(StartCheck::Passed);
         }
         let is_last = is_cut_short || !attempt.has_load() && run.events >= COSTLY_START_EVENTS;
-        // Choose the attempt to report. If the first attempt failed to start, keep it, because the second may
-        // have been cut short. Otherwise prefer the second, whose longer load gives more evidence.
+        // Choose the attempt to report. If the cluster did not start in the first attempt, report that
+        // attempt, because the second may have been cut short. Otherwise report the second attempt, whose
+        // longer load gives more evidence.
         failed = failed.filter(|earlier| !earlier.has_load()).or(Some(attempt));
         if is_last {
             break;
@@ -108,8 +109,8 @@ impl Attempt {
         self.outcome.run.history.requests().next().is_some()
     }
 
-    /// Returns the finding that reports an operation which the workload needs and the server does not
-    /// support, if there is one.
+    /// If the workload needs an operation that the server does not support, returns the finding that reports
+    /// this.
     fn missing_operation(&self) -> Option<&Finding> {
         let mut unjudged = self.outcome.results.unjudged.iter();
         unjudged.find(|finding| finding.says_that_nothing_was_judged() && finding.which.is_some())

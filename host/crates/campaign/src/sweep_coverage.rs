@@ -22,7 +22,8 @@ pub struct Coverage {
     /// The number of runs in which each assertion was satisfied.
     seen: BTreeMap<Name, usize>,
     /// For each kind of warning: the number of runs that had it, the lowest of their seeds, and that seed's
-    /// warning text. "Nothing was checked" warnings have many causes, so their key also includes the text.
+    /// warning text. A "nothing was checked" warning can have many causes, so its map key also includes the
+    /// text.
     warnings: BTreeMap<(Problem, Option<String>), (usize, u64, String)>,
     /// The lowest seed whose run was valid but is weak evidence of correctness, and the reason.
     pub doubt: Option<(u64, String)>,

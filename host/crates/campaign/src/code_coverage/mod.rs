@@ -1,7 +1,7 @@
 //! Measures which functions and lines of the user's code ran.
 //!
-//! Each run is repeated on a second build that has coverage probes. That build only measures coverage:
-//! verdicts, stored runs and replay commands come from the ordinary build.
+//! Each run is repeated on a second build that has coverage probes. The second build is used for nothing
+//! else: verdicts, stored runs and replay commands come from the ordinary build.
 
 pub mod lcov;
 

@@ -1,5 +1,6 @@
-//! The first part of `host why`: the faults that a failure needs and what the last one changed, or else the
-//! two events whose order matters. `glomers_search::why` runs the replays, and this module describes them.
+//! Produces the first part of the output of `host why`. If a failure needs faults, the output lists them and
+//! shows what the last fault changed. If it needs no fault, the output names the two events whose order
+//! matters. `glomers_search::why` runs the replays, and this module describes their results.
 
 use anyhow::Result;
 use glomers_checker::checker::verdict::{Finding, seconds};
@@ -33,7 +34,8 @@ pub struct Explanation {
 }
 
 impl Explanation {
-    /// The conclusion and the last necessary fault, for the end of a long output.
+    /// Returns a summary to print at the end of a long output: the first line of the explanation, and the
+    /// last fault that the failure needs.
     pub fn summary(&self) -> String {
         let conclusion = self.lines.first().map(|line| findings::line("", line.trim_end_matches(':')));
         let last = self.causes.necessary_faults.last();
@@ -41,8 +43,9 @@ impl Explanation {
     }
 }
 
-/// Explains `outcome`, a run of the trial's test that shows `problem`. `recorded` is the test that recorded
-/// its turns. The search begins no replay once `is_over` returns true.
+/// Explains the failure `problem` in `outcome`, which is a run of the trial's test. `recorded` is the test
+/// configuration with which the run's node events were recorded. No further replay starts once `is_over`
+/// returns true.
 pub fn find(
     trial: &Trial,
     keeping: &Keeping,
@@ -76,13 +79,14 @@ fn track(keeping: &Keeping, test: &Test, outcome: Outcome) -> Result<Track> {
     Ok(Track::of(test, about, outcome.run, &outcome.results)?)
 }
 
-/// The headline of a run's first violation that shows `problem`.
+/// Returns the headline of the first violation in `outcome` that matches `problem`.
 fn headline(outcome: &Outcome, problem: &Problem) -> Option<String> {
     outcome.results.violations.iter().find(|finding| finding.problem() == *problem).map(Finding::headline)
 }
 
-/// Explains a failure that may need faults. `other_violation` describes a replay's violation if it differs
-/// from the original one.
+/// Explains a failure that needs faults, or for which the replays could not decide whether it does.
+/// `other_violation` returns the headline of a replay's violation if it differs from the original run's
+/// headline.
 fn explain_faults(
     trial: &Trial,
     keeping: &Keeping,
@@ -116,7 +120,7 @@ fn explain_faults(
     lines.extend(violation.map(|violation| format!("the reduced run shows: {violation}")));
 
     let without = record(faults[faults.len() - 1].1);
-    // A short schedule often has a kind of operation that never succeeds, which is no bug.
+    // Ignore `NoSuccess`. In a short schedule, it is normal that some kind of operation never succeeds.
     let other = without.outcome.results.violations.iter().find(|finding| finding.kind != Anomaly::NoSuccess);
     let verdict = match (other, without.outcome.results.valid) {
         (Some(other), _) => format!("the run without it fails differently: {}", other.headline()),
@@ -134,7 +138,7 @@ fn explain_faults(
     })
 }
 
-/// The first line about a failure that may need faults.
+/// Returns the first line of the explanation, which says whether the failure needs faults.
 fn conclusion(necessity: &Necessity, replays: usize) -> String {
     let (all, replays) = (counted(necessity.faults, "injected fault"), counted(replays, "replay"));
     let least = if necessity.undecided > 0 { "at least " } else { "" };
@@ -149,7 +153,8 @@ fn conclusion(necessity: &Necessity, replays: usize) -> String {
     }
 }
 
-/// Describes a fault of `failing` as its timeline would. `notes` has an element for each of its entries.
+/// Describes one fault of the run `failing`, in the format of a timeline line. `notes` has one element for
+/// each schedule entry of `failing`.
 fn describe_fault(failing: &Candidate, track: &Track, notes: &[Option<Note>], fault: Fault) -> Step {
     let at_start = |text: String| Step { time_ns: 0, text: format!("{}  {text}", seconds(0)) };
     let place = match fault {
@@ -162,7 +167,8 @@ fn describe_fault(failing: &Candidate, track: &Track, notes: &[Option<Note>], fa
     match (&failing.entries[place], &notes[place]) {
         (Entry::Fault(fault), _) => {
             let planned = FaultEpisode::from_released(fault).span(track.nodes());
-            // Only the recorded fault has the data that the disks lost.
+            // Prefer the recorded fault to the planned one, because the recording also says which data the
+            // disks lost.
             let recorded = track.recording.faults.iter().find(|span| {
                 (&span.family, span.from_ns, &span.nodes)
                     == (&planned.family, planned.from_ns, &planned.nodes)
@@ -174,7 +180,8 @@ fn describe_fault(failing: &Candidate, track: &Track, notes: &[Option<Note>], fa
     }
 }
 
-/// Explains a failure that needs none of its `faults`. The original run has `operations` operations.
+/// Explains a failure that also occurs without faults. `faults` and `operations` are the numbers of faults
+/// and operations in the original run.
 fn explain_order(
     keeping: &Keeping,
     replays: &Replays<'_>,

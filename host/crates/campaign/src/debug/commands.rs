@@ -186,8 +186,8 @@ impl Session {
                 .parse()
                 .map_err(|_| anyhow!("expected a time in seconds, @EVENT or #MESSAGE, found `{to}`"))?;
             let time_ns = (seconds * 1e9).round() as i64;
-            // Times are displayed in whole milliseconds, so a whole millisecond includes every event up to
-            // the end of that millisecond.
+            // Times are displayed in whole milliseconds. If the user gives a whole number of milliseconds,
+            // move past every event within that millisecond.
             track.place_at(if time_ns % 1_000_000 == 0 { time_ns + 999_999 } else { time_ns })
         };
         Ok(telling::place(self.track(), self.place))

@@ -1,5 +1,5 @@
-//! Describes what a fault changed: the first event that a node handles differently, the first difference
-//! between node states, and the operations with other results.
+//! Describes what a fault changed: the first event that a node handles differently, the first difference in
+//! node state, and the operations whose results differ.
 
 use glomers_report::payload;
 use glomers_simulator::inspection::turns::{Cause, Turn};
@@ -23,7 +23,7 @@ struct Divergence {
     turns: [Option<usize>; 2],
 }
 
-/// Compares the run with a fault and the run without it, in this order.
+/// Describes the differences between two runs. `runs[0]` has the fault, and `runs[1]` does not.
 pub(super) fn describe(runs: [&Track; 2]) -> Vec<String> {
     let compared = comparison::compare(runs);
     let Some(first) = first_divergence(runs, |_| true, |turns| is_same_event(runs, turns)) else {
@@ -59,8 +59,10 @@ pub(super) fn describe(runs: [&Track; 2]) -> Vec<String> {
     lines
 }
 
-/// Compares the events that `is_compared` selects node by node, because an event of one node shifts the
-/// indexes of all others.
+/// Finds the earliest event that differs between two runs, among the events that `is_compared` accepts.
+///
+/// Each node's events are compared separately, because one extra event on a node shifts the indexes of all
+/// later events in the run.
 fn first_divergence(
     runs: [&Track; 2],
     is_compared: impl Fn(&Turn) -> bool,
@@ -103,7 +105,8 @@ fn is_same_message(runs: [&Track; 2], [one, other]: [MessageId; 2]) -> bool {
         && *ours.body(one) == *theirs.body(other)
 }
 
-/// If the node sends different messages in the two events, a line with the body of the first one on `side`.
+/// Finds the first pair of sent messages that differs between the two events in `turns`. Returns a line with
+/// the body of the message that was sent in `runs[side]`.
 fn first_other_message(runs: [&Track; 2], turns: [Option<usize>; 2], side: usize) -> Option<String> {
     let [ours, theirs] = [&runs[0].turns()[turns[0]?], &runs[1].turns()[turns[1]?]];
     let mut pairs = ours.messages().zip(theirs.messages()).map(<[MessageId; 2]>::from);

@@ -133,8 +133,8 @@ struct Search<'a> {
     track: &'a Track,
     stops: &'a [&'a Stop],
     needs_states: bool,
-    /// The latest error from evaluating a condition. It is reported only if no evaluation has succeeded,
-    /// which `is_decided` records.
+    /// The latest error from evaluating a condition. It is reported only if every evaluation failed, in which
+    /// case `is_decided` is false.
     undecided: Option<String>,
     is_decided: bool,
     work: &'a Work,

@@ -59,7 +59,7 @@ pub enum MarkKind {
     Met,
     /// An assertion failed, or an invariant was violated.
     Broken,
-    /// Any other violation becomes visible at this event.
+    /// A violation other than a failed assertion or invariant becomes visible at this event.
     Anomaly,
 }
 
@@ -224,8 +224,9 @@ fn turn_of_operation(run: &Run, invocation: usize) -> Option<usize> {
         .position(|turn| turn.messages().contains(&message) || turn.cause == Cause::Message(message))
 }
 
-/// Finds the event at `time_ns` that matches `node` and `message`, where those are given. Idle events are not
-/// recorded, so if no event matches, returns the node's latest event up to that time.
+/// Finds the event at `time_ns` that matches `node` and `message`, where those are given. If no event
+/// matches, returns the node's latest event up to that time. That can happen because events in which a node
+/// did nothing are not recorded.
 fn turn_of(
     run: &Run,
     nodes: &[String],

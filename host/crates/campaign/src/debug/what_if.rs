@@ -67,8 +67,8 @@ pub fn variant(track: &Track, run: &Candidate, at_ns: i64, what_if: &WhatIf) -> 
         WhatIf::Without(index) => entries.retain(|entry| *entry != run.entries[*index]),
         WhatIf::Reseed(seed) => {
             let from_ns = moment_after(run, at_ns)?;
-            // The new seed ends only the kinds of faults that the test enables. End all other faults here, or
-            // they would never end.
+            // After the fork, the nemesis ends only the kinds of faults that the test enables. End all other
+            // faults here, or they would never end.
             let is_foreign =
                 |action: &FaultAction| !action.fault().is_some_and(|kind| run.test.faults.has(kind));
             end_faults(&mut entries, from_ns - 1, is_foreign);
@@ -143,8 +143,8 @@ fn end_faults(entries: &mut [Entry], at_ns: u64, is_meant: impl Fn(&FaultAction)
     ended
 }
 
-/// Changes the schedule entry that decides how a message is delivered. `alter` receives the entry's fate and
-/// the message's current latency in milliseconds.
+/// Changes the schedule entry that decides how a message is delivered. `alter` receives the entry's delivery
+/// decision (its fate) and the message's current latency in milliseconds.
 fn change(
     track: &Track,
     run: &Candidate,

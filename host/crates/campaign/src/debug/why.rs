@@ -1,4 +1,5 @@
-//! Why a field is what it is: the event that changed it last, what caused that, and so on, back to a client or a timer.
+//! Explains the value of a state field. Finds the event that last changed the field, and follows the chain of
+//! causes back to a client request or a timer.
 
 use glomers_checker::history::Op;
 use glomers_simulator::inspection::turns::{Cause, Turn};
@@ -9,36 +10,38 @@ use super::stop::{Field, Stop, previous};
 use super::track::Track;
 use super::work::Work;
 
-/// Where a field got the value that it has.
+/// The last change of a state field, and the causes of that change.
 pub struct Reason {
-    /// What it was before.
+    /// The field's value before the change.
     pub before: Option<Value>,
-    /// What it is now.
+    /// The field's value after the change.
     pub now: Option<Value>,
-    /// What led to it, the last first.
+    /// The chain of causes, from the event that changed the field back to the earliest cause.
     pub links: Vec<Link>,
 }
 
-/// One thing that led to another.
+/// One step in a chain of causes.
 pub enum Link {
-    /// An event of a node, by its place among all.
+    /// A node handled the event at this index of [`Track::turns`].
     Turn(usize),
     /// A service answered this request.
     Service(MessageId),
-    /// A client sent this message, for an operation if it is known for which: the index of its invocation.
+    /// A client sent this message. The second field is the history index of the operation's invocation, if
+    /// the operation is known.
     Client(MessageId, Option<usize>),
 }
 
-/// Why a node's field is what it is at a place; none if it has never changed.
+/// Explains the value that `field` has on `node` at position `place`. Returns `None` if the field has not
+/// changed up to that position.
 pub fn why(track: &Track, place: usize, node: usize, field: &Field) -> Option<Reason> {
     let stop = Stop::Change(field.clone(), Some(node));
-    // One further on, since a search leaves out where it begins.
+    // Search from `place + 1`, because `previous` excludes the position at which it starts.
     let (changed, _) = previous(track, place + 1, &[&stop], &Work::default()).ok()??;
     let value = |place| field.of(track.state(place, node).as_deref()).cloned();
     Some(Reason { before: value(changed - 1), now: value(changed), links: links(track, changed - 1) })
 }
 
-/// What led to an event, which comes first.
+/// Returns the event at index `turn`, followed by its causes from the latest to the earliest.
 fn links(track: &Track, turn: usize) -> Vec<Link> {
     let mut links = vec![Link::Turn(turn)];
     let mut cause = track.turns()[turn].cause;
@@ -69,7 +72,8 @@ fn links(track: &Track, turn: usize) -> Vec<Link> {
     links
 }
 
-/// The request that a service answered with a message: it answers as soon as it has it.
+/// Returns the request to which a service sent `reply`. A service replies immediately, so it received the
+/// request in the message event just before the reply.
 fn answered(track: &Track, reply: MessageId) -> Option<MessageId> {
     let moments = track.moments();
     let sent = moments.iter().position(|moment| moment.message == reply)?;

@@ -1,4 +1,4 @@
-//! Detects histories that do not fit their checker, for example because they have another workload's
+//! Detects histories that do not fit their checker. For example, a history may contain another workload's
 //! operations, or keys that the checker ignores.
 
 use glomers_checker::checker::skipped::Vocabulary;

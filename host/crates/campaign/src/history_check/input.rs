@@ -66,8 +66,8 @@ impl<'o> Input<'o> {
             {
                 Ok(recorded) => recorded,
                 Err(error) => {
-                    // Continue with the next history, which may be readable. The last error is returned at
-                    // the end, so print the earlier error now.
+                    // Continue with the next history, which may be readable. The function returns only the
+                    // last error, so print the previous error before it is replaced.
                     if let Some(earlier) = damage.replace(error) {
                         self.loader.note(&format!("{earlier:#}"));
                     }
@@ -189,7 +189,8 @@ impl<'o> Input<'o> {
         self.tested.as_ref().is_some_and(|run| run.is_meant_by(Some(&judge.name)))
     }
 
-    /// Returns the run's stored results, unless the options request a different check than the run had.
+    /// Returns the run's stored results. Returns `None` if the options request different checks from those of
+    /// the original run.
     fn stored_results(&self, judge: &Judge) -> Option<&StoredResults> {
         let is_own_check =
             judge.has_run() && self.options.consistency_models.is_none() && self.options.options.is_empty();
@@ -221,8 +222,9 @@ impl<'o> Input<'o> {
         let has_check = !judge.forbids_nothing() || is_strict && checked.has_strict_only_check();
         if is_strict {
             let operations = judge.operations();
-            // The strict check of ignored replies needs a complete history. It runs only if the options
-            // request it, because a run that was already strict has these findings in its stored results.
+            // The strict check of the replies that a workload normally ignores needs a complete history. Run
+            // that check only if the options request it. If the original run was strict, its stored results
+            // already contain the findings.
             let is_whole = !recorded.lacks.beginning
                 && !recorded.lacks.pairs
                 && recorded.history.requests().all(|op| operations.contains(&op.f));

@@ -1,5 +1,5 @@
-//! Selects the checks for a history: a workload, a standalone checker with its name from Jepsen, Elle or
-//! Knossos, or the checks that the original `host test` run used.
+//! Selects the checks for a history. They come from a workload, from a standalone checker, or from the
+//! original `host test` run. Standalone checkers have the same names as in Jepsen, Elle or Knossos.
 
 use std::path::Path;
 
@@ -31,8 +31,8 @@ pub struct Judge {
     run: Option<Run>,
 }
 
-/// The checks that a run had in addition to its workload's. Besides these fields, each kind of operation must
-/// succeed at least once.
+/// The checks that the original run applied in addition to its workload's checks. One more check has no field
+/// here: each kind of operation must succeed at least once.
 struct Run {
     availability: Option<Availability>,
     is_strict: bool,
@@ -57,8 +57,8 @@ impl Judge {
         }
     }
 
-    /// Returns the operations that this judge checks, plus the operations of Jepsen's tests that it can read
-    /// or safely ignore.
+    /// Returns the names of the operations that this judge checks. Also includes operations that occur in
+    /// Jepsen's version of the test, if this judge can read them or safely ignore them.
     pub(super) fn understood_operations(&self) -> Vec<&str> {
         let others: &[&str] = match &*self.name {
             "kafka" => &["txn", "debug-topic-partitions"],
@@ -68,7 +68,7 @@ impl Judge {
         [&self.operations(), others].concat()
     }
 
-    /// Whether this judge is a standalone checker. Otherwise it is a workload, which gives the same verdict
+    /// Whether this judge is a standalone checker rather than a workload. A workload gives the same verdict
     /// as Maelstrom.
     pub(super) fn is_named_checker(&self) -> bool {
         matches!(self.kind, Kind::Checker(..))
@@ -129,8 +129,8 @@ impl Judge {
         }
     }
 
-    /// Whether this judge treats all operations as acting on one object, although `--independent` would let
-    /// it check each key separately.
+    /// Whether this judge treats all operations as acting on one object, but could check each key separately
+    /// with `--independent`.
     pub(super) fn has_one_object(&self) -> bool {
         matches!(&self.kind, Kind::Checker(checker, options) if checker.has_one_object() && !options.is_independent)
     }

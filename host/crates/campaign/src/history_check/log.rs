@@ -23,7 +23,7 @@ const EXCEPTION_LINES: usize = 200;
 /// How many lines of a node's standard error are shown.
 const STDERR_LINES: usize = 32;
 
-/// The exit statuses of a process that was ended by SIGINT and by SIGKILL, respectively.
+/// The exit status of a process that SIGINT ended. `KILLED` is the exit status for SIGKILL.
 const INTERRUPTED: i32 = 130;
 const KILLED: i32 = 137;
 
@@ -163,8 +163,9 @@ impl Abort {
 
     /// Adds this abort as a finding to `checked`.
     ///
-    /// A node crash makes the result invalid, or unknown if Ctrl-C or the nemesis may have caused it. Any
-    /// other abort makes a valid result unknown if `may_hide_crash` is true, and is otherwise only a warning.
+    /// A node crash makes the verdict invalid. If Ctrl-C or the nemesis may have caused the crash, the
+    /// verdict is unknown instead. Any other abort is only a warning, unless `may_hide_crash` is true, in
+    /// which case a valid verdict becomes unknown.
     pub fn apply(&self, checked: &mut Checked, history: &History, may_hide_crash: bool) {
         let finding = |kind, text| Finding { details: self.details.clone(), ..Finding::overall(kind, text) };
         let (reason, has_kills) = (self.reason(), history.outlines().any(is_kill));

@@ -110,7 +110,8 @@ impl MaelstromRun {
         flags.collect::<Vec<_>>().join(" ")
     }
 
-    /// Fails if the history does not have as many completed operations as Maelstrom's results count.
+    /// Fails if the number of completed operations in the history does not match the count in Maelstrom's
+    /// results.
     pub fn ensure_whole(&self, history: &History) -> Result<()> {
         let counted = self.results.get("stats").and_then(|stats| stats.get("count")?.as_i64());
         let found = history.completed().count();
@@ -124,8 +125,9 @@ impl MaelstromRun {
         Ok(())
     }
 
-    /// Downgrades the violations of a transactional workload to unknown if its consistency models are
-    /// unknown. This happens if the run has no log, and the user passed no models (`has_models` is false).
+    /// Changes the verdict on a transactional workload's violations to unknown if it is unclear which
+    /// consistency models apply. That is the case if the run has no log and the user passed no models
+    /// (`has_models` is false).
     pub fn qualify(&self, checked: &mut Checked, has_models: bool) {
         if self.has_transactions() && self.options.is_empty() && !has_models {
             let why =
@@ -167,7 +169,7 @@ pub(super) fn find(folder: &Path, name: &str) -> Option<PathBuf> {
 }
 
 /// Restores the results of Kafka's final polls, which Maelstrom 0.2.3 omits from `history.edn`. The results
-/// come from `history.txt` in the same directory, provided that it lists the same operations.
+/// are read from `history.txt` in the same directory, provided that both files list the same operations.
 pub(super) fn with_final_polls(history: &History, file: &Path) -> Option<History> {
     let lacks_result = |op: &Op| {
         let is_bare = |step: &Value| step.as_list().is_some_and(|step| step.len() == 1);

@@ -15,8 +15,9 @@ const WIDENED: &str = "time goes backwards in the file, so each misplaced operat
 
 /// Runs `check`, and keeps only the violations that out-of-order records cannot explain.
 ///
-/// If the returned findings come from the [widened](History::widened) history, the widened history replaces
-/// the history in `recorded`.
+/// To confirm a violation, this function checks the [widened](History::widened) history, in which misplaced
+/// operations span longer intervals. If it returns the findings of that check, it also stores the widened
+/// history in `recorded`.
 pub(super) fn check(recorded: &mut Recorded, judge: &Judge, check: impl Fn(&Recorded) -> Checked) -> Checked {
     let mut checked = check(recorded);
     let is_in_doubt = checked.violations.iter().any(|finding| needs_order(finding, judge));
@@ -28,8 +29,8 @@ pub(super) fn check(recorded: &mut Recorded, judge: &Judge, check: impl Fn(&Reco
         let in_file_order = mem::replace(&mut recorded.history, widened);
         (check(recorded), mem::replace(&mut recorded.history, in_file_order))
     });
-    // Slightly out-of-order timestamps are normal. Ignore them, unless allowing for them removes every
-    // violation.
+    // Slightly out-of-order timestamps are normal. Keep the original verdict, unless the widened history is
+    // valid.
     if !is_grave && widened.as_ref().is_none_or(|(checked, _)| checked.valid != Valid::True) {
         return checked;
     }

@@ -1,5 +1,5 @@
-//! Collects the data other than findings that a hunt needs from its runs, such as reasons to doubt a pass.
-//! Runs may finish in any order.
+//! Collects information from a hunt's runs, such as reasons to doubt a pass. Findings are collected
+//! elsewhere. Runs may finish in any order.
 
 use glomers_simulator::random::Seed;
 use glomers_simulator::{Test, livelock};
@@ -32,13 +32,14 @@ impl Evidence {
     }
 }
 
-/// Tracks the runs of a hunt that found no violation but are weak evidence of correctness. Each `first` field
-/// holds the lowest such seed in its category, and the reason for the doubt.
+/// Tracks the doubtful runs of a hunt: runs that found no violation but are weak evidence of correctness.
+/// Each field whose name starts with `first` covers one category of such runs. It holds the lowest seed in
+/// that category, and the reason for the doubt.
 #[derive(Default)]
 pub(super) struct Doubts {
     first: Option<(u64, String)>,
-    /// The first doubtful run that cannot be explained by a short load or by heavy faults. A hunt produces
-    /// many runs with those two harmless causes.
+    /// The first run that is doubtful for a reason other than a short load or heavy faults. Those two reasons
+    /// are harmless, and are common in a hunt.
     first_unexplained: Option<(u64, String)>,
     /// The first run whose nodes did not start, or that was ended early by a message loop or the event limit.
     first_unfinished: Option<(u64, String)>,
@@ -66,7 +67,8 @@ impl Doubts {
         };
         keep_lowest(&mut self.first, test.seed, doubt.clone());
         let is_checked = !results.warnings.iter().any(|warning| warning.says_that_nothing_was_judged());
-        // A run with one main fault has so few requests that a single failover can fail most of one kind.
+        // A run with one main fault instead of rounds sends few requests. A single failover can then make
+        // most requests of one kind fail.
         let is_sparse = test.variation.plot.is_some();
         if is_checked && !is_sparse && results.availability.ok_fraction >= Self::MIN_AVAILABILITY {
             keep_lowest(&mut self.first_unexplained, test.seed, doubt.clone());

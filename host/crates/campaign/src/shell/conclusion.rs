@@ -68,9 +68,9 @@ pub(super) fn finish(shell: &Shell, plan: &Plan, live: Live<'_>) -> Result<(Plan
 impl Session<'_, '_> {
     /// Saves the run so far as a scenario that expects the run's current verdict.
     ///
-    /// The live run must continue, so the verdict comes from a separate replay. If the nodes have only run
-    /// the current build of `--plugin`, the scenario refers to that plugin instead of a copy of the build, so
-    /// that it also tests later versions.
+    /// The live run must continue, so the verdict comes from a separate replay. If the current build of
+    /// `--plugin` is the only build that the nodes have run, the scenario refers to that plugin instead of a
+    /// copy of the build. The scenario then also tests later versions of the plugin.
     pub(super) fn save(&mut self, file: &Path) -> Result<()> {
         ensure!(!file.exists(), "{} already exists; choose another name", file.display());
         let (mut header, entries) = (header(self.plan, &self.live), self.live.schedule());

@@ -51,8 +51,9 @@ impl Failures {
             };
             let is_ordinary = code.is_some_and(|code| ORDINARY_CODES.contains(&code));
             let known = if is_ordinary { &mut self.of_run } else { &mut self.of_version };
-            // Remove the "(N times)" count after the name of an open handler, and the node's name, so that
-            // they do not make the failure a new kind.
+            // Remove the node's name, and the "(N times)" count that follows the name of an unfinished
+            // handler. Otherwise the same failure would count as a new kind on another node or with another
+            // count.
             let kind = without_numbers(&problem)
                 .replace(" (# times)", "")
                 .replace(&without_numbers(&nodes[node]), "");

@@ -158,8 +158,8 @@ impl Shell {
             workload::none::NAME.clone_into(&mut spec.workload);
         }
         (spec.shell, spec.start_timers, spec.build) = (true, true, Vec::new());
-        // Enable strict checks by default. A shell run has few operations, and Maelstrom's checks would then
-        // report or miss a lost value depending on the order of the final reads.
+        // Enable strict checks by default. A shell run has so few operations that, with Maelstrom's checks,
+        // the order of the final reads would decide whether a lost value is reported.
         spec.strict.get_or_insert(Strict::Answers);
         spec.protocol_violations.get_or_insert_default();
         let workload = loader.workload(&spec.workload, spec.setup().limits)?;
@@ -167,8 +167,9 @@ impl Shell {
         Ok(Shell { request, workload, nodes, scratch: scratch.to_owned() })
     }
 
-    /// Runs the shell until the user quits. If `own` holds no initial build, first waits for a successful
-    /// build. Returns false if the user cancels while a run is being checked.
+    /// Runs the shell until the user quits. `own` is the initial build of `--plugin`. If it is `None`, the
+    /// shell first waits for a successful build. Returns false if the user cancels while a run is being
+    /// checked.
     pub fn run<C: Console>(self, own: Option<Version>, mut console: C, conclude: &Concluder) -> Result<bool> {
         let mut shell = Arc::new(self);
         let Some(latest) = own.clone().or_else(|| Shell::await_fix(&mut shell, None, &mut console)) else {
@@ -290,8 +291,8 @@ impl Shell {
     }
 }
 
-/// The values that a session hands back when it ends. The sequel is `None` if the run ended because its nodes
-/// could not continue.
+/// The values that a session hands back when it ends. The `Sequel` is `None` if the run ended because its
+/// nodes could not continue.
 type Handback<C> = (C, Sources, Option<Sequel>);
 
 fn join(thread: JoinHandle<()>) {

@@ -24,7 +24,7 @@ pub(super) struct Reporter {
     swaps: Vec<Swap>,
     /// The first warning that a node logged about a successful swap in `swaps`.
     warning: Option<Line>,
-    /// Maps each list of state fields that a swap has reset to the nodes that reset those fields.
+    /// The nodes that reset state fields during a swap, keyed by the list of fields that they reset.
     resets: BTreeMap<String, Vec<String>>,
     /// The plugin warnings that were printed since the pre-swap checks began, as node and text. The swap
     /// itself logs the same warnings again, and this set suppresses the duplicates.

@@ -17,8 +17,8 @@ pub(super) struct Rollout {
     nodes: Vec<usize>,
     /// The number by which the schedule refers to the build.
     number: usize,
-    /// The nodes that have not passed the pre-swap check yet, each with whether it has refused. `None` once
-    /// the swap itself has begun.
+    /// The nodes that have not passed the pre-swap check yet. Each entry holds the node's index, and whether
+    /// the node has refused the swap. `None` once the swap itself has begun.
     unchecked: Option<Vec<(usize, bool)>>,
 }
 

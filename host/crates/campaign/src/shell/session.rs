@@ -33,7 +33,8 @@ const MAX_STATE_CHARS: usize = 1 << 20;
 /// The configuration and the builds with which the next run starts.
 pub(super) struct Sources {
     pub shell: Arc<Shell>,
-    /// The latest build that the user tried to swap all nodes to, or else the initial build.
+    /// The latest build that the user tried to swap all nodes to. Before the first such swap, it is the
+    /// initial build.
     pub latest: Version,
     /// The latest build of the plugin that `--plugin` names.
     pub own: Option<Version>,

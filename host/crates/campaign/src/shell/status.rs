@@ -6,7 +6,8 @@ use glomers_simulator::live::Activity;
 
 const WINDOW_S: u64 = 3;
 
-/// The cluster's activity during the last `WINDOW_S` seconds, as samples that each have their end time.
+/// Samples of the cluster's activity during the last `WINDOW_S` seconds. Each sample is stored with the time
+/// at which it ended.
 #[derive(Default)]
 pub(super) struct Window(VecDeque<(u64, Activity)>);
 

@@ -137,8 +137,8 @@ pub trait Subject: Send + Sync + 'static {
         1
     }
 
-    /// The number of operations at which a run is slow enough for a hunt to postpone it. `None` if no run is
-    /// postponed.
+    /// A hunt postpones runs that have this many operations or more, because they are slow. `None` if no run
+    /// is postponed.
     ///
     /// For comparison, a run with the `rounds` strategy has about 50 operations. Steady-load runs below the
     /// threshold are not postponed, so that even a short hunt includes some of them.

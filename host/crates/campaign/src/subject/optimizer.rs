@@ -13,8 +13,8 @@ use glomers_runtime::guest::{Plugin, draft};
 use glomers_runtime::sandbox::upgrade::{SAVED_SHARE, Upgrade, thread_time};
 use glomers_simulator::{Progress, Test};
 
-/// The virtual time of load to observe before forecasting a run's CPU time. If a tenth of the load is
-/// shorter, that tenth is enough.
+/// How much virtual time of the load to observe before forecasting a run's CPU time. If the load is shorter
+/// than ten times this value, a tenth of the load is observed instead.
 const SAMPLE_NS: u64 = 1_000_000_000;
 
 /// The minimum CPU time between two forecasts.
@@ -167,8 +167,8 @@ impl Forecast {
 mod tests {
     use super::*;
 
-    /// Simulates a 20-second load whose CPU clock is `cpu_seconds`. Returns each second at which a restart is
-    /// advised, with the estimated remaining CPU seconds.
+    /// Simulates a 20-second load. `cpu_seconds` maps each virtual second to the CPU time used so far.
+    /// Returns each second at which a restart is advised, with the estimated remaining CPU seconds.
     fn forecasts(cpu_seconds: impl Fn(u64) -> u64) -> Vec<(u64, u64)> {
         let mut forecast = Forecast::new(20 * SAMPLE_NS, Duration::ZERO);
         let rest = |second| {

@@ -351,8 +351,8 @@ impl Source for ServerSource {
         options.arguments = command_line(args);
         options.environment.splice(..0, env.clone());
         let mut identity = format!("{:?}", (&built.hash, &client.hash, args, env, &files));
-        // Hash these keys only if the table uses one of them, so that other tables keep the hash that their
-        // stored schedules record.
+        // Add the built-in client, `first` and `start` to the hash only if the table uses one of them. A
+        // table without them must keep the hash that its stored schedules record.
         if has_built_in_client || self.table.first.is_some() || self.table.start.is_some() {
             let ServerTable { first: table, start, .. } = &self.table;
             identity += &format!("{:?}", (&self.client_arguments, table, &first.files, start));

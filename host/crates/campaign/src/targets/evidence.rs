@@ -14,8 +14,8 @@ use glomers_simulator::{Run, Test};
 use super::{Figure, Target};
 use crate::trial::Outcome;
 
-/// The line budget of the whole explanation. The list of hops gets the lines that the other parts leave
-/// unused, but at least `MIN_HOP_LINES`.
+/// The number of lines available for the whole explanation. The list of hops gets the lines that the other
+/// parts leave unused, but always at least `MIN_HOP_LINES`.
 const MAX_LINES: usize = 15;
 const MIN_HOP_LINES: usize = 4;
 
@@ -109,7 +109,8 @@ fn redundancy(&Trace { delivered, redundant, new_values, .. }: &Trace) -> String
     }
 }
 
-/// Describes how long a value took to reach its last node, split into time spent waiting and time in flight.
+/// Describes how long a value took to reach the last node that received it, split into time spent waiting and
+/// time in flight.
 fn summary(which: &str, spread: &Spread) -> String {
     let (path, last) = (spread.path(), &spread.arrivals[spread.last]);
     let arrivals: Vec<_> = path.iter().map(|(_, to)| *to).collect();
@@ -126,8 +127,8 @@ fn times(arrivals: &[&Arrival]) -> String {
     format!("{} waiting, {} in flight", total(|arrival| arrival.wait_ms), total(|arrival| arrival.flight_ms))
 }
 
-/// Returns one line for each hop on a value's path to its last node. If that needs more than `room` lines,
-/// lists only the route and the slowest hops.
+/// Returns one line for each hop on a value's path to the last node that received it. If that needs more than
+/// `room` lines, lists only the route and the slowest hops.
 fn hops(spread: &Spread, room: usize) -> Vec<String> {
     let path = spread.path();
     let line = |at: usize| {

@@ -82,8 +82,8 @@ impl Trial {
         let declaration = if needs_run { self.declaration() } else { known }.unwrap_or_default();
         if spec.has_declared_invariants() {
             let mut invariants = spec.invariants()?;
-            // Sample node states only if all invariants are declared ones. Invariants that the user passed
-            // must be checked after every event.
+            // Check invariants only every few events if the nodes declared all of them. Invariants that the
+            // user passed must be checked after every event.
             self.test.variation.samples_states = invariants.is_empty();
             for (name, expression) in &declaration.invariants {
                 let declared = invariant(name, expression);

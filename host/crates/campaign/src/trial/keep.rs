@@ -56,8 +56,8 @@ pub struct Kept {
     pub latest: io::Result<()>,
 }
 
-/// Releases the run's freed memory to the operating system. The threads that write the files and the report
-/// use their own allocator arenas, so they could not reuse that memory.
+/// Returns the memory that the run has freed to the operating system. The threads that write the files and
+/// the report use their own allocator arenas, so they could not reuse that memory.
 fn give_back_memory() {
     #[cfg(all(target_os = "linux", target_env = "gnu"))]
     // SAFETY: `malloc_trim` touches only freed memory, and holds the allocator's own locks.
@@ -128,8 +128,8 @@ impl Keeping {
         if !targets.is_empty() {
             let limits: Vec<_> =
                 targets.iter().map(|target| format!("{}={}", target.name, target.below)).collect();
-            // Call `flags_to_write` before appending `--target`. It can only add explicit defaults to flags
-            // that parse as a `TestSpec`, and `--target` does not.
+            // Call `flags_to_write` before appending `--target`. That function parses the flags as a
+            // `TestSpec`, which does not accept `--target`.
             header.test =
                 format!("{} --target {}", stored::flags_to_write(&header.test), quoted(&limits.join(",")));
         }
@@ -241,7 +241,8 @@ fn write_schedule(test: &Test, header: &Header, run: &Run, folder: &Path) -> Res
         header.test.push_str(" --protocol-violations auto");
     }
     if let Some(load_ns) = livelock::shortened_load_ns(test, run) {
-        // With a fixed time limit, a swarm would not extend the recovery time again.
+        // Record the recovery time too. Swarm testing extends it for a long outage, but would not do so in a
+        // run with an explicit `--time-limit`.
         let (load, recovery_ms) = (load_ns as f64 / 1e9, test.liveness.recovery_time_ns / 1_000_000);
         header.test.push_str(&format!(" --time-limit {load} --recovery-time {recovery_ms}ms"));
     }

@@ -8,8 +8,8 @@ use glomers_runtime::guest::{Cache, Limits, Plugin, Sandbox, draft};
 use glomers_simulator::workload::Definition;
 use glomers_simulator::workload::component::Component;
 
-/// The cluster size from which nodes run on the engine that shares memory pages between them. Smaller
-/// clusters need little memory, and can reuse the plugin as it was compiled for the ordinary engine.
+/// Clusters with at least this many nodes run on an engine that shares memory pages between nodes. Smaller
+/// clusters need little memory, so they use the ordinary engine and can reuse the code compiled for it.
 const CROWD: usize = 1000;
 
 /// The file name suffix that distinguishes a workload component from a plugin of the same name, as in
@@ -36,8 +36,8 @@ pub fn plugin(path: &Path, wasm: &[u8], nodes: usize) -> Result<Plugin> {
         .with_context(|| format!("cannot use {}", path.display()))
 }
 
-/// Like [`plugin`], but a large draft plugin starts on unoptimized baseline code. Only a subject that has an
-/// optimizer may run the returned plugin.
+/// Like [`plugin`], but a large plugin that was built with the fast draft profile starts on unoptimized
+/// baseline code. Only a subject that has an optimizer may run the returned plugin.
 pub fn tiered_plugin(path: &Path, wasm: &[u8], nodes: usize) -> Result<Plugin> {
     // A large cluster skips the baseline tier, because only the optimizing engine shares memory between
     // nodes.

@@ -1,6 +1,6 @@
-//! Runs a test again to capture node states, and detects differences between runs. A run is compared with its
-//! repetition, with a stored run, or with a run without inspection, which reveals side effects of the
-//! plugin's `inspect`.
+//! Runs a test again to capture node states, and detects differences between runs. A run can be compared with
+//! its repetition, with a stored run, or with a run that does not inspect node states. The last comparison
+//! reveals side effects of the plugin's `inspect`.
 
 use std::fmt;
 use std::io::{self, BufRead};
@@ -73,8 +73,9 @@ impl Trial {
 
     /// Repeats a failing run and captures its node states, like a run followed by [`Trial::look_inside`].
     ///
-    /// That normally takes two runs, to detect side effects of inspection. One inspected run is enough if it
-    /// records all states, and either its fingerprint is in `known` or the test's invariants inspect the
+    /// Detecting side effects of inspection normally takes two runs: one with inspection and one without. The
+    /// run without inspection is skipped if the inspected run recorded all states, and one of these
+    /// conditions holds: the inspected run's fingerprint is in `known`, or the test's invariants inspect the
     /// nodes anyway.
     pub(crate) fn run_with_states(&self, test: &Test, known: &[blake3::Hash]) -> Outcome {
         let has_invariants = !test.inspection.invariants.is_empty();

@@ -28,8 +28,8 @@ pub const VERSION: u32 = 1;
 /// The name of the schedule file in a run's directory.
 pub const NAME: &str = glomers_report::store::SCHEDULE;
 
-/// The maximum number of unanswered operations for a scenario that expects `valid` and has no successful
-/// operation. A higher number suggests that the nodes never reply at all.
+/// The maximum number of unanswered operations with which a run can meet `expect: valid` if no operation
+/// succeeded. More unanswered operations suggest that the nodes never reply at all.
 const MAX_UNANSWERED: usize = 5;
 
 /// A schedule file: a header, and the list of decisions that determine a run.
@@ -100,9 +100,9 @@ impl Header {
 
     /// Whether `results` match the `expect` field. Without that field, the run must be valid.
     ///
-    /// With `expect: valid`, a run also passes if its only problem is that operations plausibly failed. A
-    /// small run often has just one operation of a kind, and a correct node that is partitioned may reject
-    /// it.
+    /// With `expect: valid`, a run also passes if its only problem is that operations failed in a way that a
+    /// correct system allows. For example, a small run often has just one operation of a kind, and a correct
+    /// node may reject that operation during a partition.
     pub fn is_met_by(&self, results: &Results) -> bool {
         match self.expect.as_deref() {
             None => results.valid == Valid::True,

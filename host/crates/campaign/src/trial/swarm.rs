@@ -209,8 +209,8 @@ fn one_of<T: Copy>(all: &[T], rng: &mut Stream) -> T {
 /// Chooses the probability of a message fault: 0 in half of the runs, and 1% to 5% in the others. It is
 /// always 0 if `fault` is not enabled.
 ///
-/// A higher probability could fail correct nodes, because this fault continues after the others are healed,
-/// and could then drop five messages in a row.
+/// Message faults continue after the other faults are healed. With a higher probability, five messages in a
+/// row could be lost, and correct nodes could then fail the test.
 fn seldom(base: &Test, fault: Fault, rng: &mut Stream) -> Probability {
     let percent = one_of(&[0, 0, 0, 1, 2, 5], rng);
     Probability::percent(if base.faults.has(fault) { percent } else { 0 })
@@ -231,8 +231,8 @@ fn slow_disks(test: &mut Test, base: &Test, rng: &mut Stream) {
     }
 }
 
-/// Moves a random subset of the fault families from the random nemesis to the adversary, which aims them at
-/// specific nodes and moments.
+/// Picks a random subset of the fault families, and makes the adversary inject them instead of the nemesis.
+/// The nemesis injects faults at random, whereas the adversary aims them at specific nodes and moments.
 fn lay_ambushes(test: &mut Test, rng: &mut Stream) {
     let lots = rng.next_u64();
     let is_laid = |fault: Fault| {

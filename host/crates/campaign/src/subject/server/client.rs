@@ -93,8 +93,8 @@ impl Protocol {
         }
     }
 
-    /// Returns the default for a key that the table omits. `refused` has no default, because a reply that is
-    /// wrongly treated as a refusal causes a false violation.
+    /// Returns the default for a key that the table omits. `refused` has no default, because mistaking a
+    /// reply for a refusal would make the checker report a false violation.
     fn default(self, key: &str) -> &'static [&'static str] {
         match (self, key) {
             (Protocol::Http, "write_ok") => &["2xx", "2xx OK", "2xx ok"],

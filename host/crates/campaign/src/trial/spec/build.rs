@@ -135,7 +135,7 @@ impl TestSpec {
         Ok(())
     }
 
-    /// Removes `skew` from `faults` if `--max-skew` replaces it.
+    /// Removes the `skew` fault from `faults` if `--max-skew` is set, because that flag replaces the fault.
     pub(crate) fn without_unbounded_skew(&self, faults: Faults) -> Faults {
         faults.only(|fault| fault != Fault::Skew || self.max_skew.is_none())
     }

@@ -78,8 +78,8 @@ impl TestSpec {
             return Vec::new();
         };
         let mut ignored = self.ignoring(&format!("by the {name} workload"), |spec, default| {
-            // Do not report these two options as ignored, because a workload that cannot use them fails with
-            // an error instead.
+            // Do not report `awkward_values` and `options` as ignored, because a workload that cannot use
+            // them fails with an error instead.
             let Flags { awkward_values, options, .. } = spec.workload_flags.clone();
             spec.workload_flags = Flags { awkward_values, options, ..default.workload_flags };
         });

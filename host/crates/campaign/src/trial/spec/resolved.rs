@@ -11,8 +11,8 @@ use serde_json::{Map, Value, json};
 use super::{Concurrency, TestOptions, TestSpec};
 
 impl TestOptions {
-    /// Resets the options that only control random choices. They have no effect in a replay, where the
-    /// schedule makes those choices.
+    /// Resets the options whose only purpose is to control random choices. They have no effect in a replay,
+    /// where the schedule makes those choices.
     pub fn reset_random_choices(&mut self, default: TestOptions) {
         self.rate = default.rate;
         self.start_spread = default.start_spread;
@@ -107,8 +107,8 @@ impl TestSpec {
         spec
     }
 
-    /// Returns the `options` object of `test.json`: every non-default option that affected the run, and the
-    /// most important options that have their defaults.
+    /// Returns the `options` object of `test.json`. It lists every non-default option that affected the run.
+    /// The most important options are listed even if they have their default values.
     pub(in crate::trial) fn report_options(&self, test: &Test) -> Map<String, Value> {
         let mut spec = self.resolved(test);
         spec.workload = test.workload.name().to_owned();

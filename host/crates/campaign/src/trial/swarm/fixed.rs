@@ -36,8 +36,8 @@ pub(super) enum Dimension {
 /// A function that modifies every option that belongs to one dimension.
 type Change = fn(&mut TestOptions);
 
-/// The flag names of each dimension. They are found by modifying the option fields instead of being written
-/// as strings, so that renaming an option causes a compile error.
+/// The flag names of each dimension. The names are not written as strings: the code modifies each option
+/// field and looks up which flag changed. Renaming a field therefore causes a compile error here.
 static FLAGS: LazyLock<Vec<(Dimension, Vec<String>)>> = LazyLock::new(|| {
     let changes: [(Dimension, Change); 15] = [
         (Dimension::Nodes, |spec| {

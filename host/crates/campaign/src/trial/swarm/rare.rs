@@ -1,6 +1,6 @@
-//! Gives some runs a condition that is rare in production: a long outage, a single failed message, unusual
-//! clients, or wall clocks that differ. These choices have a random stream of their own, so the other runs
-//! are the same with and without them.
+//! Gives some runs a condition that is rare in production: a long outage, a fault in a single message,
+//! clients that give up or retry, or wall clocks that differ. These choices use a separate random stream, so
+//! they do not change the runs that get no such condition.
 
 use glomers_simulator::Test;
 use glomers_simulator::nemesis::Fault;
@@ -12,21 +12,24 @@ use rand::RngExt;
 use super::fixed::Dimension;
 use super::{NS_PER_MS, Swarm, one_of};
 
-/// The seeds up to this one have none of these conditions, so that a hunt reports the common bugs first.
+/// Seeds up to and including this one get no rare condition, so that a hunt reports the common bugs first.
 const LAST_PLAIN_SEED: u64 = 16;
 
-/// The percentages of the runs of rounds that get a long outage, or a single failed message, instead.
+/// Among the runs that would use rounds, the percentage that get one long outage instead.
+/// `SINGLE_MESSAGE_PERCENT` is the percentage that get a fault in a single message instead.
 const OUTAGE_PERCENT: u32 = 9;
 const SINGLE_MESSAGE_PERCENT: u32 = 13;
 
-/// A long outage lasts between one of these times and twice as long, in milliseconds. The long ones come
-/// twice, because they expose most of the bugs that shorter ones do.
+/// The minimum lengths of an outage, in milliseconds. A run picks one value, and its outage lasts up to twice
+/// that long. The two largest values are listed twice, because long outages also expose most of the bugs that
+/// short outages expose.
 const OUTAGES_MS: [u64; 9] = [4_000, 8_000, 16_000, 32_000, 64_000, 120_000, 120_000, 240_000, 240_000];
 
 /// The longest delay of a single message.
 const MAX_DELAY_MS: u64 = 300_000;
 
-/// After an outage, a back-off that triples its pause may wait twice as long as it has been failing.
+/// The extra recovery time after an outage, as a multiple of the load's duration. A node that triples its
+/// pause after each failed retry may pause for twice as long as it has been failing.
 const BACK_OFF_FACTOR: u64 = 2;
 
 const OUTAGES: [Fault; 6] =
@@ -53,8 +56,8 @@ impl Swarm {
         self.choose_clients(test, rng);
     }
 
-    /// Whether a run may last for minutes. Without the liveness check, a correct back-off would then seem to
-    /// lose values.
+    /// Whether a run may last for minutes. Such a run needs the liveness check, which waits for late values.
+    /// Without that check, a correct node that is still backing off would seem to have lost values.
     fn allows_long_runs(&self, test: &Test) -> bool {
         self.is_free(Dimension::TimeLimit) && test.liveness.scope.is_some()
     }
@@ -69,7 +72,8 @@ impl Swarm {
         let can_be_late = test.faults.has(Fault::Slow) || test.faults.has(Fault::Duplicate);
         let delay_ms = match rng.random_ratio(1, 8) && can_be_late && self.allows_long_runs(test) {
             true => log_uniform(rng, 2 * LONG_DELAY_MS, MAX_DELAY_MS),
-            // A delay that outlasts a timeout exposes more bugs than a short one.
+            // Take the longer of two random delays, because a delay that outlasts a timeout exposes more
+            // bugs.
             false => log_uniform(rng, 2, LONG_DELAY_MS).max(log_uniform(rng, 2, LONG_DELAY_MS)),
         };
         allows(test, Strategy::Messages, &MESSAGE_FAULTS).then_some(Plot::SingleMessage { delay_ms })
@@ -102,8 +106,8 @@ impl Swarm {
     }
 }
 
-/// Whether the test has a strategy, and one of the faults that it needs. A run with swaps keeps its rounds,
-/// because only those plan swaps.
+/// Whether the test enables `strategy` and at least one of `faults`. Returns false for a test with swaps:
+/// such a test must keep using rounds, because swaps are scheduled as part of the rounds.
 fn allows(test: &Test, strategy: Strategy, faults: &[Fault]) -> bool {
     test.strategies.contain(strategy)
         && faults.iter().any(|fault| test.faults.has(*fault))

@@ -41,8 +41,9 @@ impl Swarm {
         let is_early = seed.0 <= LAST_EARLY_SEED;
         let steady_one_in = if is_early { 4 } else { 32 };
         let is_steady = seed.stream("swarm-rounds", 0).random_range(0..steady_one_in) == 0;
-        // After the early seeds, a seed that uses timed requests gets rounds even if it drew steady load.
-        // Dropping those expensive steady-load runs offsets the cost of the extra requests.
+        // After the early seeds, a seed with the `requests` strategy uses rounds even if the random choice
+        // was steady load. Skipping those expensive steady-load runs offsets the cost of the strategy's extra
+        // requests.
         self.allows_rounds(test) && (!is_steady || !is_early && has_timed_requests(&test.strategies, seed))
     }
 
@@ -55,8 +56,8 @@ impl Swarm {
         // client.
         let has_final_phase =
             test.workload.begin(&test.options).is_ok_and(|workload| workload.has_final_phase());
-        // Timed requests need an extra client, because a request that is interrupted by a crash blocks its
-        // client until it times out.
+        // The `requests` strategy needs an extra client, because a request that is interrupted by a crash
+        // blocks its client until the request times out.
         let times_requests = has_timed_requests(&test.strategies, test.seed);
         let clients = match (has_final_phase, times_requests) {
             (true, false) => 2,
@@ -65,8 +66,8 @@ impl Swarm {
         };
         self.resize(test, one_of(&[3, 3, 3, 3, 3, 3, 3, 3, 4, 5], rng), clients);
         self.vary(Dimension::TimeLimit, test, |test| {
-            // Shorten a run with timed requests, because it is more expensive, and the bugs that it targets
-            // appear in short runs too.
+            // Shorten a run with the `requests` strategy. Such a run is more expensive, and the bugs that the
+            // strategy targets appear in short runs too.
             let saved_ms = if times_requests { scale_ms } else { 0 };
             let first = (0, test.seed, rng.random_range(3 * scale_ms..6 * scale_ms) - saved_ms);
             let (from_ns, seed, length_ms) =
@@ -98,8 +99,8 @@ impl Swarm {
         self.vary(Dimension::KeyCount, test, |test| {
             test.options.flags.txn.key_count = one_of(&[1, 1, 2, 3], rng)
         });
-        // Rounds do not use these two options. They apply only if the run is forked and continues with
-        // another seed.
+        // Rounds use neither the rate nor the nemesis interval. Both apply only if the run is forked and
+        // continues with another seed.
         (test.rate, test.nemesis_interval_ns) = (10.0, scale_ms * NS_PER_MS);
     }
 
@@ -121,7 +122,8 @@ impl Swarm {
             && test.all_faults().has(Fault::Kill)
             && test.variation.links == LinkMode::Unordered;
         test.variation.keeps_in_flight |= rng.random_ratio(3, 4) && can_restart;
-        // Released seeds drew this number for the strategy `timers`, and their later choices must stay.
+        // Draw and discard one number. Earlier releases used it for the `timers` strategy, and omitting the
+        // draw would change the later choices of every seed.
         _ = rng.random_ratio(1, 5);
         choose_actions(&mut test.variation.actions, rng);
     }

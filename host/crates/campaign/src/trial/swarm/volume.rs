@@ -10,8 +10,8 @@ use super::{NS_PER_MS, Swarm, one_of, stretch};
 
 const PERIOD: u64 = 1_000_000;
 
-/// The limit on the part of a high-volume seed before its last six digits. It keeps seeds below 2^53, so that
-/// every JSON parser reads them exactly.
+/// A high-volume seed is a prefix followed by the digits 999999. This limit on the prefix keeps seeds below
+/// 2^53, so that every JSON parser reads them exactly.
 const MAX_PREFIX: u64 = 1 << 33;
 
 impl Swarm {
