@@ -98,8 +98,8 @@ impl Checker {
     }
 }
 
-/// Whether the operation has one of these names. A transaction is also recognized by its value, because other tools do
-/// not always name it `txn`.
+/// Whether the operation's name is in `names`. An operation whose value is a list of micro-operations also counts as
+/// `txn`, because other tools do not always use that name.
 fn is_one_of(op: &Op, names: &[&str]) -> bool {
     names.contains(&&*op.f) || names.contains(&"txn") && is_transaction(&op.value)
 }

@@ -48,9 +48,9 @@ pub trait Model: Clone + Serialize {
     /// Applies an operation and returns the result that a correct system would give.
     fn step(&mut self, name: &str, input: Self::Input) -> Self::Output;
 
-    /// Returns the independent object that an operation accesses, such as its key. Each object starts in the initial
-    /// state and is checked separately, which is much faster than checking all objects together. By default there is
-    /// one object.
+    /// Returns an identifier, such as a key, for the independent object that an operation accesses. Each object starts
+    /// in the initial state and is checked separately, which is much faster than checking all objects together. By
+    /// default there is one object.
     fn partition(_name: &str, _input: &Self::Input) -> Value {
         Value::Null
     }

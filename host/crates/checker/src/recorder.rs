@@ -47,8 +47,8 @@ impl Recorder {
         Recorder { records: Arc::default(), clock: Arc::new(elapsed) }
     }
 
-    /// Records the start of an operation. Call it before sending the request. A client has one operation in flight at
-    /// a time; as in Jepsen, it should continue under a new number after an unknown outcome.
+    /// Records the start of an operation. Call it before sending the request. Each client may have only one operation
+    /// in flight. After an unknown outcome, the caller should switch to a new `client` number, as Jepsen does.
     pub fn invoke(&self, client: u64, name: &str, argument: impl Serialize) -> Invocation {
         let record = Value::from_serializable(&argument).map(|value| Op {
             index: 0,
@@ -76,7 +76,8 @@ impl Recorder {
         History::new(ops.collect::<Result<_, _>>()?).map_err(Error::History)
     }
 
-    /// Appends a record. Timestamps never decrease, even if threads read the clock in another order.
+    /// Appends a record. Threads may append in a different order than they read the clock, so a timestamp is raised to
+    /// that of the previous record if necessary.
     fn append(&self, record: Result<Op, String>, time: Duration) {
         let mut records = self.records.lock().unwrap_or_else(PoisonError::into_inner);
         let previous_ns = records.last().and_then(|last| last.as_ref().ok()).map_or(0, |op| op.time_ns);
@@ -95,8 +96,8 @@ pub struct Invocation {
 }
 
 impl Invocation {
-    /// Records that the operation succeeded. The built-in checkers follow Jepsen: the result of an operation that only
-    /// writes repeats its argument.
+    /// Records that the operation succeeded. For an operation that only writes, pass its argument as `result`. The
+    /// built-in checkers expect this convention, which comes from Jepsen.
     pub fn ok(mut self, result: impl Serialize) {
         if let Some(op) = self.record.take() {
             let record = Value::from_serializable(&result).map(|value| Op { kind: Kind::Ok, value, ..op });
@@ -123,7 +124,8 @@ impl Invocation {
 
 impl Drop for Invocation {
     fn drop(&mut self) {
-        // A simulator's clock may be unavailable while it drops tasks, so this reuses the latest timestamp.
+        // A simulator's clock may be unavailable while the simulator drops tasks. Pass zero, which `append` raises to
+        // the latest timestamp.
         self.complete(Kind::Info, Duration::ZERO);
     }
 }

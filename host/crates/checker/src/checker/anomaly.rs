@@ -11,8 +11,7 @@ use serde::{Serialize, Serializer};
 
 macro_rules! anomalies {
     ($($(#[$doc:meta])* $variant:ident $name:literal $title:literal,)*) => {
-        /// The kind of problem that a finding reports. Two findings with the same anomaly are instances of the same
-        /// problem.
+        /// The kind of problem that a finding reports.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
         #[repr(u8)]
         pub enum Anomaly {
@@ -75,8 +74,8 @@ anomalies! {
     /// G2-item with at least one real-time edge.
     G2ItemRealtime "G2-item-realtime" "Write skew in real time",
 
-    // The same cycle classes for predicate reads. A predicate read has an anti-dependency on a later write that it did
-    // not observe.
+    // The same classes of cycles, for histories with predicate reads (reads that select keys by a condition). If a
+    // predicate read did not observe a later write, an anti-dependency leads from the read to that write.
 
     /// A cycle with exactly one anti-dependency, from either a predicate read or an item read.
     GSingle "G-single" "Read skew by a predicate",
@@ -109,7 +108,7 @@ anomalies! {
     FutureRead "future-read" "Future read",
     /// A committed write was applied on top of a failed transaction's write.
     DirtyUpdate "dirty-update" "Dirty update",
-    /// Two transactions that read the same version of a key and both replaced it.
+    /// Two transactions read the same version of a key, and both overwrote that version.
     LostUpdate "lost-update" "Lost update",
     /// A single read contains the same element twice.
     DuplicateElements "duplicate-elements" "Duplicate elements",
@@ -118,8 +117,8 @@ anomalies! {
     /// The inferred order of a key's versions is cyclic.
     CyclicVersions "cyclic-versions" "Cyclic versions",
 
-    // Cycles that are known to exist, although the search found no specific cycle. Each name gives the violated
-    // consistency model.
+    // Cycles that are known to exist, although the search found no specific cycle. Each anomaly is named after the
+    // consistency model that the cycle violates.
 
     /// The write dependencies contain a cycle, but the search found no specific cycle.
     Pl1CycleExists "PL-1-cycle-exists" "Dependency cycle",
@@ -158,8 +157,8 @@ anomalies! {
 
     /// A transaction polled a message that the same transaction sent, before it committed.
     PrecommittedRead "precommitted-read" "Read before commit",
-    /// No poll returned a message in the log, although some poll returned a later message. For a queue or a register,
-    /// an acknowledged write is missing at the end.
+    /// A write was lost. In a log, no poll returned the message, although some poll returned a later one. In a queue or
+    /// a register, an acknowledged write is missing at the end of the history.
     LostWrite "lost-write" "Lost write",
     /// The same message appears at several offsets.
     Duplicate "duplicate" "Duplicate message",
@@ -181,7 +180,7 @@ anomalies! {
     IntNonmonotonicSend "int-nonmonotonic-send" "Messages of one transaction out of order",
     /// Acknowledged messages that no poll had returned by the end of the history.
     Unseen "unseen" "Unseen messages",
-    /// A committed offset that no client could have committed, or that moved backwards.
+    /// A committed offset moved backwards, or has a value that no client could have committed.
     ImpossibleCommit "impossible-commit" "Impossible committed offset",
 
     // Anomalies of sets, counters, unique IDs, echo requests and registers.
@@ -190,7 +189,7 @@ anomalies! {
     LostElement "lost-element" "Lost element",
     /// An element was read before any client tried to add it.
     PrematureRead "premature-read" "Element read before it was added",
-    /// The final read of a counter returned a value that the additions cannot sum to.
+    /// A final read of a counter returned a value that is not a possible sum of the additions.
     ImpossibleSum "impossible-sum" "Impossible counter value",
     /// A client read a lower counter value than in its previous read, although nothing was subtracted.
     NonmonotonicRead "nonmonotonic-read" "Counter decreased",
@@ -230,7 +229,7 @@ anomalies! {
     NoSuccess "no-success" "No successful operation",
     /// A node replied to some operations with an error.
     ErrorReply "error-reply" "Error replies",
-    /// Some operations timed out, and there was no other error.
+    /// Some operations timed out, and timeouts were the only errors.
     NetTimeout "net-timeout" "Timeouts",
     /// A client could not interpret a reply.
     UnhandledException "unhandled-exception" "Exception",
@@ -290,7 +289,7 @@ anomalies! {
     /// An invariant over the states of all nodes could not be evaluated.
     UndecidedInvariant "undecided-invariant" "Invariant cannot be evaluated",
 
-    // Protocol violations by nodes that do not stop the run.
+    // Protocol violations by nodes. The run continues after these violations.
 
     /// A node printed a line that is not a valid message.
     NotAMessage "not-a-message" "Output that is not a message",
@@ -356,8 +355,8 @@ impl Anomaly {
         matches!(self, NotLinearizable | UnwrittenRead | ImpossibleSum | ImpossibleCommit | BrokenRule)
     }
 
-    /// Whether this anomaly means only that operations failed or timed out, and not that a client received a wrong
-    /// result. A search for the cause of a wrong result must not count such an anomaly as a reproduction.
+    /// Whether this anomaly reports failed or timed-out operations rather than a wrong result. A search for the cause
+    /// of a wrong result must not treat such an anomaly as a reproduction of that result.
     pub fn is_mere_unavailability(self) -> bool {
         use Anomaly::*;
         matches!(

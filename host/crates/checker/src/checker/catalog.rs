@@ -13,7 +13,7 @@ pub struct Checker {
     pub name: &'static str,
     /// The names of the operations that the checker supports.
     pub operations: &'static [&'static str],
-    /// The operations whose results can reveal a violation. If none of them succeeded, there is nothing to check.
+    /// The operations whose results can reveal a violation. If no such operation succeeded, there is nothing to check.
     pub telling: &'static [&'static str],
     check: fn(&History, &Options) -> Checked,
 }
@@ -29,7 +29,7 @@ pub struct Options {
     pub initial: Value,
     /// For `set-full`: whether the set must be linearizable.
     pub is_linearizable: bool,
-    /// For all checkers: whether each value is `[key, value]`, and each key is checked separately.
+    /// For all checkers: if true, each operation's value is `[key, value]`, and each key is checked separately.
     pub is_independent: bool,
 }
 
@@ -84,8 +84,8 @@ impl Checker {
         ALL.iter().find(|checker| checker.name == name)
     }
 
-    /// Whether the checker treats all operations as accesses to a single object. The other checkers handle keys or
-    /// transactions.
+    /// Whether the checker treats all operations as accesses to a single object. False for checkers that handle several
+    /// keys or transactions.
     pub fn has_one_object(&self) -> bool {
         !self.operations.contains(&"txn") && !["g2", "kv", "sequential"].contains(&self.name)
     }

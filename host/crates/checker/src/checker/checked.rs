@@ -13,7 +13,8 @@ use crate::history::Lacks;
 /// The [`Finding::which`] label of the warnings that [`partial_check`] creates.
 const PARTIAL_CHECK: &str = "partial-check";
 
-/// The [`Finding::which`] of the warning that a requested consistency model affects the verdict only under `--strict`.
+/// The [`Finding::which`] label of one warning: part of a requested consistency model is enforced only under
+/// `--strict`.
 pub(super) const NEEDS_STRICT: &str = "needs-strict";
 
 /// Creates a warning that a property was checked only partly or not at all. The system under test is not at fault, so
@@ -35,7 +36,7 @@ pub struct Checked {
     /// The violations, earliest first. Empty unless the verdict is invalid.
     #[serde(skip)]
     pub violations: Vec<Finding>,
-    /// A one-line summary of the violations, from checkers that may find too many to list.
+    /// A one-line summary of the violations. Only checkers that may find too many violations to list provide one.
     #[serde(skip)]
     pub summary: Option<String>,
     /// The parts of the history that could not be checked, with the reasons. These can accompany any verdict.
@@ -151,8 +152,8 @@ impl Checked {
         all
     }
 
-    /// Adjusts the findings for information that the history lacks: removes meaningless timestamps, and withdraws the
-    /// violations that depend on the missing information.
+    /// Adjusts the findings if the history is incomplete. Removes their timestamps if the history has none. Moves a
+    /// violation to `unjudged` if it depends on information that the history lacks.
     pub fn heed(&mut self, lacks: Lacks) {
         if lacks.times {
             let findings = [&mut self.violations, &mut self.unjudged, &mut self.warnings];
@@ -171,13 +172,14 @@ impl Checked {
         }
     }
 
-    /// Withdraws the violations whose anomaly satisfies `is_doubtful`, giving `why` as the reason.
+    /// Moves a violation to `unjudged` if `is_doubtful` returns true for its anomaly, and gives `why` as the reason.
     fn leave_open(&mut self, is_doubtful: fn(Anomaly) -> bool, why: &str) {
         self.withdraw(|finding| is_doubtful(finding.kind).then(|| why.to_owned()));
     }
 
-    /// Moves each violation for which `doubt` returns a reason to `unjudged`. If that removes every violation, the
-    /// verdict becomes unknown. A warning for which `doubt` returns a reason stops counting under `--strict`.
+    /// Calls `doubt` on each violation, and moves the violation to `unjudged` if `doubt` returns a reason. If every
+    /// violation is moved, the verdict becomes unknown. If `doubt` returns a reason for a warning, `--strict` does not
+    /// treat that warning as a violation.
     pub fn withdraw(&mut self, doubt: impl Fn(&Finding) -> Option<String>) {
         for warning in &mut self.warnings {
             warning.is_strict = warning.is_strict && doubt(warning).is_none();
@@ -196,21 +198,21 @@ impl Checked {
         }
     }
 
-    /// Whether the requested consistency models have a check that affects the verdict only under `--strict`.
+    /// Whether part of a requested consistency model is enforced only under `--strict`.
     #[doc(hidden)]
     pub fn has_strict_only_check(&self) -> bool {
         self.warnings.iter().any(|warning| warning.which.as_deref() == Some(NEEDS_STRICT))
     }
 
     /// Applies `--strict`: warnings marked [`Finding::is_strict`] become violations, which make the history invalid.
-    /// The result map is unchanged, and keeps Maelstrom's verdict.
+    /// The `result` field is unchanged, so its `valid?` entry still holds Maelstrom's verdict.
     pub fn hold_strictly(&mut self) {
         self.warnings.retain(|warning| warning.which.as_deref() != Some(NEEDS_STRICT));
         let is_partial = |warning: &Finding| warning.which.as_deref() == Some(PARTIAL_CHECK);
         self.violations
             .extend(self.warnings.extract_if(.., |warning| warning.is_strict && !is_partial(warning)));
-        // A strict verdict asserts the whole property, so mark the warnings about partial checks as strict: the
-        // property is unproven.
+        // `--strict` requires the whole property to be checked, and a partial check leaves it unproven. Mark the
+        // warnings about partial checks as strict, but do not turn them into violations.
         for warning in &mut self.warnings {
             warning.is_strict |= is_partial(warning);
         }

@@ -14,10 +14,11 @@ use crate::history::{History, Op, Value};
 /// The maximum number of findings of each kind.
 const TOLD: usize = 1000;
 
-/// The result of checking a history of blind writes and of reads that list all values.
+/// The result of checking a history in which each write inserts one value, and each read lists all values.
 #[derive(Clone, Debug, Serialize)]
 pub struct CommentsResult {
-    /// False if a read omits a write that it must include. Otherwise unknown if a read's value is not a list.
+    /// False if a read omits a write that it must include. Unknown if no violation was found, but a read's value is not
+    /// a list.
     #[serde(rename = "valid?")]
     pub valid: Valid,
     /// The reads that omit required writes.
@@ -36,7 +37,8 @@ pub struct Gap {
     pub op: usize,
     /// The omitted values, in the order in which their writes were acknowledged.
     pub missing: Vec<Value>,
-    /// The number of writes that the read must include: all those acknowledged before its latest visible write began.
+    /// The number of writes that the read must include. These are the writes that were acknowledged before some write
+    /// in the read's result began.
     pub expected_count: usize,
 }
 
@@ -79,8 +81,8 @@ impl<'h> Writes<'h> {
         Writes { begun, acknowledged: history.oks("write").map(written).collect() }
     }
 
-    /// Finds the required writes that a read omits. Among the writes that the read shows, only the last one to begin
-    /// matters: every write acknowledged before it began is required.
+    /// Finds the required writes that a read omits. Let W be the write that began last among those in the read's
+    /// result. Every write that was acknowledged before W began is required.
     fn gap(&self, history: &History, read: &Op, shown: &[Value]) -> Option<(Gap, Finding)> {
         let begun = shown.iter().filter_map(|value| Some((*self.begun.get(value)?, value)));
         let (latest_begun, latest) = begun.max_by_key(|(begun, _)| *begun)?;

@@ -1,6 +1,6 @@
-//! Checks g-counter and pn-counter histories (spec
-//! 9.5): each final read must be a sum that the additions can produce. Earlier reads may return any value, but a read
-//! that goes backwards causes a warning.
+//! Checks g-counter and pn-counter histories (spec 9.5): each final read must be a sum that the additions can produce.
+//! Earlier reads may return any value. However, if nothing is subtracted and a process reads a lower value than before,
+//! the checker reports a warning.
 
 use std::collections::HashMap;
 use std::fmt::Write;
@@ -11,9 +11,9 @@ use super::verdict::{Finding, at_time, explained_by_fields, note_others};
 use super::{Anomaly, Valid};
 use crate::history::{History, Kind, Op, Process, Value};
 
-/// The maximum number of intervals of acceptable sums; with more, the verdict is unknown. Additions with unknown
-/// outcomes can produce exponentially many intervals. Maelstrom's additions, which range from −5 to 4, produce only a
-/// few.
+/// The acceptable sums are stored as intervals. If they need more intervals than this, the verdict is unknown.
+/// Additions with unknown outcomes can produce exponentially many intervals. Maelstrom's additions, which range from −5
+/// to 4, produce only a few.
 const MAX_INTERVALS: usize = 1 << 16;
 
 /// The maximum number of ranges listed in a finding, and the maximum number of warnings about decreasing reads.
@@ -26,7 +26,8 @@ const TOLD: usize = 1000;
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct CounterResult {
-    /// False if a final read is not an acceptable sum. Otherwise unknown if the acceptable sums cannot be determined.
+    /// False if a final read is not an acceptable sum. Unknown if no violation was found, but the acceptable sums
+    /// cannot be determined.
     #[serde(rename = "valid?")]
     pub valid: Valid,
     /// The final reads that are not acceptable sums. `None` (serialized as `null`) if there are no such reads.

@@ -1,6 +1,6 @@
 //! Jepsen's `counter` checker: every read must lie between two bounds. A read must include all additions that were
-//! acknowledged before it began, and may include all additions that began before it ended. Maelstrom's counters have a
-//! weaker guarantee, and only their final reads are checked: see [`counter`](super::counter).
+//! acknowledged before it began, and may include all additions that began before it ended. Maelstrom's counter
+//! workloads give a weaker guarantee, which covers only final reads: see [`counter`](super::counter).
 
 use std::collections::HashMap;
 
@@ -17,7 +17,8 @@ const TOLD: usize = 1000;
 /// The result of checking a counter's reads. The field names are Jepsen's.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct CounterReadsResult {
-    /// False if a read is outside its bounds. Otherwise unknown if an operation has a non-integer value.
+    /// False if a read is outside its bounds. Unknown if no violation was found, but an operation has a non-integer
+    /// value.
     #[serde(rename = "valid?")]
     pub valid: Valid,
     /// The lower bound, returned value and upper bound of every read.

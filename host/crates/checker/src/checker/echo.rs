@@ -1,6 +1,6 @@
-//! Checks that every echo reply contains the request's payload (spec
-//! 9.1). Like Maelstrom, this checker accepts requests with an unknown outcome, such as timeouts. Those requests become
-//! warnings, which `--strict` counts as violations unless a fault may explain them.
+//! Checks that every echo reply contains the request's payload (spec 9.1). Like Maelstrom, this checker accepts
+//! requests with an unknown outcome, such as timeouts. Each such request produces a warning. `--strict` counts the
+//! warning as a violation, unless a fault or the end of the history may explain the missing reply.
 
 use std::collections::BTreeSet;
 
@@ -29,7 +29,7 @@ pub struct EchoResult {
 pub struct EchoError {
     /// The payload of the request.
     pub sent: Value,
-    /// The value of the completion: the body of the reply, or the request's payload if there was no reply.
+    /// The completion's value: the reply body for `ok`, or the request's payload for `fail`.
     pub received: Value,
 }
 
@@ -45,7 +45,7 @@ const EXPLAINED: usize = 1000;
 /// How long a client waits for a reply.
 const TIMEOUT_NS: u64 = 5_000_000_000;
 
-/// How long after a fault ends it may still explain a missing reply, because connections take time to recover.
+/// A fault may explain a missing reply for this long after the fault ends, because connections take time to recover.
 const RECOVERY_NS: u64 = 5_000_000_000;
 
 /// Compares each invocation's value with the `echo` field of the reply body, which is the value of an `ok` completion.
@@ -67,7 +67,7 @@ pub fn check(history: &History) -> EchoResult {
                     violations.add(|| finding(""));
                 }
             }
-            // A malformed reply is always a strict warning, because no fault can explain it.
+            // No fault can explain a malformed reply, so `--strict` always counts this warning as a violation.
             Some(Op { exception: Some(_), .. }) => unanswered.add(|| finding("").strictly()),
             None if end_ns.saturating_sub(request.time_ns) < TIMEOUT_NS => {
                 excused.add(|| finding(" before the history ended"));
@@ -155,7 +155,7 @@ fn outcome(completion: Option<&Op>) -> (Anomaly, String) {
         Some(Op { error: Some(error), .. }) if error.as_str() == Some("net-timeout") => {
             (Anomaly::UnansweredEcho, "timed out".to_owned())
         }
-        // Show only the error's name. Its text is reported elsewhere, with the errors of all operations.
+        // Show only the error's name. The error's text appears in the report on all failed operations.
         Some(Op { error: Some(error), exception, .. }) => {
             let name = error.as_list().and_then(<[_]>::first).unwrap_or(error);
             let kind = if exception.is_some() { Anomaly::WrongEcho } else { Anomaly::RefusedEcho };

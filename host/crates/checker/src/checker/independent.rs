@@ -17,7 +17,7 @@ const TOLD: usize = 1000;
 /// The combined result of all keys. The field names are Jepsen's.
 #[derive(Clone, Debug, Serialize)]
 pub struct IndependentResult {
-    /// The worst verdict of any key. An operation without a key makes an otherwise valid verdict unknown.
+    /// The worst verdict of any key. If every key is valid but some operation has no key, the verdict is unknown.
     #[serde(rename = "valid?")]
     pub valid: Valid,
     /// The result for each key, in order of the keys' first appearance.
@@ -73,7 +73,7 @@ pub fn check(history: &History, judge: impl Fn(&History) -> Checked) -> Independ
     result
 }
 
-/// Adapts one key's finding to the combined result, by adding the key to its text and its evidence pointer.
+/// Adapts one key's finding to the combined result: adds the key to the finding's text and to its evidence pointer.
 fn of(key: &Value, finding: &Finding) -> Finding {
     let escaped = name(key).replace('~', "~0").replace('/', "~1");
     Finding {

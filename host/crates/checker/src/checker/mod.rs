@@ -2,9 +2,8 @@
 //! module does not depend on WebAssembly, networks or clocks, so it checks histories from other tools in the same way.
 //!
 //! Verdicts match those of the original checkers (Maelstrom, Jepsen, Knossos and Elle), as the cases in `tests/vectors`
-//! verify. The exception is a history that proves an anomaly, but also contains something that prevents the original
-//! checker from reaching a verdict. This crate reports such a history as *invalid*, and also reports the part that it
-//! could not check:
+//! verify. The main exception is a history that proves an anomaly, but for which the original checker's verdict is
+//! unknown. This crate reports such a history as *invalid*, and also reports the part that it could not check:
 //!
 //! | Checker | What the history shows | Original | Here |
 //! |---|---|---|---|
@@ -12,15 +11,15 @@
 //! | broadcast, g-set | a lost element, and a read that is not a list | unknown | invalid |
 //! | g-counter, pn-counter | a final read that is not an integer, and a delta that is too large or not an integer | unknown | invalid |
 //! | lin-kv | a key that is not linearizable, and another key whose search hit its limit | unknown if the limit is hit first | invalid |
-//! | lin-kv | a read or compare-and-set of a value that no client can have written, among too many crashed operations to search | unknown | invalid |
+//! | lin-kv | a read or compare-and-set that saw a value no client can have written, in a history with too many crashed operations for a full search | unknown | invalid |
 //! | txn-list-append | an element that no client tried to append | unknown | invalid: `unwritten-read` |
-//! | txn-list-append | an anomaly on one key, an element appended twice on another, or a malformed operation | unknown | invalid |
-//! | txn-rw-register | an anomaly on one key, a value that was written twice and read on another, or a malformed operation | unknown | invalid |
+//! | txn-list-append | an anomaly on one key, plus either a malformed operation or an element appended twice to another key | unknown | invalid |
+//! | txn-rw-register | an anomaly on one key, plus either a malformed operation or a read of a value that was written twice to another key | unknown | invalid |
 //! | kafka | a polled message that no client tried to send | unknown | invalid: `unwritten-read` |
-//! | kafka | errors, and polls that list a key without messages, a negative offset, or a malformed operation | unknown | invalid |
+//! | kafka | an anomaly, plus one of these: a polled key without messages, a negative offset, or a malformed operation | unknown | invalid |
 //!
-//! One rule follows Elle 0.2.7 instead of the version that labelled the test vectors: a transaction that reads `null`
-//! and then a value from the same key has the anomaly `internal`.
+//! If a transaction reads `null` and then a value from the same key, this crate reports the anomaly `internal`. This
+//! rule follows Elle 0.2.7, rather than the version of Elle that produced the test vectors' expected verdicts.
 //!
 //! If no later operation could have observed a missing value, `set` and `total-queue` return an unknown verdict. The
 //! original checkers report a loss.

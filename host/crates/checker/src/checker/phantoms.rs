@@ -17,7 +17,7 @@ const TOLD: usize = 1000;
 #[derive(Clone, Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct PhantomsResult {
-    /// False if two inserts for one key succeeded. Otherwise unknown if an insert has no key.
+    /// False if two inserts for one key succeeded. Unknown if no violation was found, but an insert has no key.
     #[serde(rename = "valid?")]
     pub valid: Valid,
     /// The number of keys with at least one attempted insert.

@@ -1,5 +1,5 @@
-//! A compact map from dense item numbers to optional list indices. Each entry takes four bytes, because checkers keep
-//! several such entries for every version or message.
+//! A compact map from consecutively numbered items to optional list indices. Each entry takes four bytes, because
+//! checkers keep several such entries for every version or message.
 
 const NONE: u32 = u32::MAX;
 

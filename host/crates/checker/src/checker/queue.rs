@@ -1,7 +1,7 @@
-//! Jepsen's `total-queue` checker: every enqueued message must be dequeued, and no other message may be. Messages may
-//! be dequeued in any order. A duplicate, or a dequeue before any enqueue of the message could have succeeded, is a
-//! warning that `--strict` counts as a violation. Unlike in Jepsen, a message is lost only if a client found the queue
-//! empty after the message was acknowledged.
+//! Jepsen's `total-queue` checker: every enqueued message must be dequeued, and every dequeued message must have been
+//! enqueued. Messages may be dequeued in any order. The checker warns if a message is dequeued too often, before its
+//! enqueue began, or although all its enqueues failed. `--strict` counts these warnings as violations. Unlike in
+//! Jepsen, a message is lost only if a client found the queue empty after the message was acknowledged.
 
 use std::collections::BTreeMap;
 
@@ -20,7 +20,8 @@ const TOLD: usize = 1000;
 #[derive(Clone, Debug, Default, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct QueueResult {
-    /// False if a message is lost or unexpected. Otherwise unknown if a drain crashed or messages may still be queued.
+    /// False if a message is provably lost or is unexpected. Unknown if no violation was found, but a drain crashed or
+    /// messages may still be queued.
     #[serde(rename = "valid?")]
     pub valid: Valid,
     /// The number of attempted enqueues.
@@ -149,8 +150,8 @@ impl QueueResult {
         }
     }
 
-    /// Reports a message as lost or possibly still queued. `missing` holds its acknowledged enqueues that have no
-    /// matching dequeue, in order.
+    /// Reports a message as lost or possibly still queued. `missing` holds the message's acknowledged enqueues that
+    /// have no matching dequeue, in order.
     fn add_missing(&mut self, history: &History, message: &Value, missing: &[&Op], ending: Ending) {
         let Some(first) = missing.first() else { return };
         let lost = missing.iter().filter(|enqueue| Some(enqueue.index) < ending.emptied).count();
@@ -169,7 +170,8 @@ impl QueueResult {
 }
 
 impl Message<'_> {
-    /// A strict warning about the first dequeue that no enqueue accounts for.
+    /// Warns about the first dequeue of this message that has no matching enqueue. `--strict` counts the warning as a
+    /// violation.
     fn unexplained_dequeue(&self, history: &History, message: &Value) -> Option<Finding> {
         let is_unexplained = |(nth, dequeue): &(usize, &&Op)| {
             self.possible.get(*nth).is_none_or(|enqueue| enqueue.index > dequeue.index)

@@ -1,7 +1,7 @@
 //! Jepsen's `sequential` checker, from its tests of CockroachDB, TiDB and Dgraph: a client's later write must never be
-//! visible without its earlier writes. A writer inserts the parts of a key in order, with one request per part. A
-//! reader fetches the parts in reverse order, also with one request per part. Once the reader has found a part, it must
-//! therefore find all the remaining parts.
+//! visible without its earlier writes. Each key consists of several separately stored parts. A writer inserts the parts
+//! in order, with one request per part. A reader fetches the parts in reverse order, also with one request per part.
+//! Once the reader has found a part, it must therefore find all the remaining parts.
 
 use serde::Serialize;
 
@@ -17,8 +17,8 @@ const TOLD: usize = 1000;
 #[derive(Clone, Debug, Default, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct SequentialResult {
-    /// False if a read shows a later part without an earlier part. Otherwise unknown if a read's value is not
-    /// `[key, parts]`.
+    /// False if a read shows a later part without an earlier part. Unknown if no violation was found, but a read's
+    /// value is not `[key, parts]`.
     #[serde(rename = "valid?")]
     pub valid: Valid,
     /// The number of reads that found every part.

@@ -1,7 +1,7 @@
-//! Jepsen's `set` checker: the last read must contain every acknowledged element, and no element that no client tried
-//! to add. It needs one read at the end of the history. For a history with reads throughout,
+//! Jepsen's `set` checker: the last read must contain every acknowledged element, and must contain only elements that a
+//! client tried to add. The checker needs one read at the end of the history. For a history with reads throughout,
 //! [`set_full`](super::set_full) gives more detail. Unlike in Jepsen, an element is lost only if it is missing from a
-//! read that began after its acknowledgement.
+//! read that began after the element was acknowledged.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
@@ -20,14 +20,14 @@ const TOLD: usize = 1000;
 #[serde(rename_all = "kebab-case")]
 pub struct SetResult {
     /// False if an element is lost or unexpected. Unknown if an acknowledged element is missing, but no read began
-    /// after its acknowledgement.
+    /// after the element was acknowledged.
     #[serde(rename = "valid?")]
     pub valid: Valid,
     /// The number of distinct elements that clients tried to add.
     pub attempt_count: usize,
     /// The number of elements whose addition was acknowledged.
     pub acknowledged_count: usize,
-    /// The number of attempted elements that the last read contains.
+    /// The number of elements that a client tried to add and that the last read contains.
     pub ok_count: usize,
     /// The number of elements in `lost`.
     pub lost_count: usize,
@@ -118,7 +118,8 @@ pub fn check(history: &History) -> SetResult {
 /// The acknowledged elements that the last read lacks.
 #[derive(Default)]
 struct Missing<'h> {
-    /// The lost elements, each with a read that began after its acknowledgement and missed it.
+    /// The lost elements. Each maps to a read that omits the element, although the read began after the element was
+    /// acknowledged.
     lost: BTreeMap<&'h Value, &'h Op>,
     /// The acknowledged additions that cannot be checked, because no successful read began after them.
     unread: Vec<&'h Op>,
@@ -126,7 +127,8 @@ struct Missing<'h> {
 
 impl<'h> Missing<'h> {
     /// Classifies the acknowledged elements that are missing from `last`, the last read to complete. If `last` began
-    /// before an element was acknowledged, the read that began latest is consulted instead.
+    /// before an element was acknowledged, it proves no loss, so the read that began last decides whether the element
+    /// is lost.
     fn of(
         history: &'h History,
         last: &'h Op,

@@ -1,5 +1,5 @@
-//! Prevents false violations that are caused by operations that a checker skipped. An operation with an unknown name or
-//! a malformed value may have had any effect, so a violation that it could explain is downgraded to unknown.
+//! Prevents false violations when a checker skips an operation that has an unknown name or a malformed value. The
+//! skipped operation may have had any effect. If it could explain a violation, the violation is downgraded to unknown.
 //!
 //! A violation is kept if the skipped operation failed, began after the violation was observed, or accessed only other
 //! keys.
@@ -23,8 +23,8 @@ pub struct Vocabulary<'a> {
 }
 
 impl Vocabulary<'_> {
-    /// Whether the checker supports this operation. A transaction is also recognized by its value, because other tools
-    /// do not always name it `txn`.
+    /// Whether the checker supports this operation. An operation whose value is a list of micro-operations also counts
+    /// as `txn`, because other tools do not always use that name.
     pub fn knows(&self, op: &Op) -> bool {
         self.operations.contains(&&*op.f) || self.has_transactions() && is_transaction(&op.value)
     }
@@ -62,8 +62,8 @@ impl Checked {
 struct Skipped<'h> {
     history: &'h History,
     vocabulary: Vocabulary<'h>,
-    /// For each key, the first skipped operation that may have changed it. The entry for `None` covers operations whose
-    /// keys are unknown.
+    /// For each key, the first skipped operation that may have changed the key's value. The entry for `None` covers
+    /// operations whose keys are unknown.
     first_by_key: HashMap<Option<&'h Value>, usize>,
     /// The first skipped operation that may have changed any data.
     first: Option<usize>,
@@ -122,7 +122,7 @@ fn invocation(history: &History, index: usize) -> Option<&Op> {
     history.invocation_of(index).or_else(|| history.ops().get(index))
 }
 
-/// Whether a finding of this kind is proven by its own operations, regardless of any skipped operation.
+/// Whether the operations in a finding of this kind prove the violation, whatever the skipped operations did.
 fn stands_alone(kind: Anomaly, vocabulary: Vocabulary<'_>) -> bool {
     use Anomaly::*;
     match kind {

@@ -26,8 +26,8 @@ pub struct Counts {
     pub info_count: usize,
 }
 
-/// Completion counts, in total and by operation name. The result is valid if each non-exempt operation succeeded at
-/// least once.
+/// Completion counts, in total and by operation name. The result is valid if each kind of operation succeeded at least
+/// once, except for the kinds passed to [`check`] as `exempt`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct StatsResult {
@@ -43,7 +43,7 @@ pub struct StatsResult {
     violations: Vec<Finding>,
 }
 
-/// Counts completions. The operations named in `exempt` may always fail, as long as some other operation succeeds. For
+/// Counts completions. The operations named in `exempt` need not succeed, as long as some other operation succeeds. For
 /// example, the Kafka workload's `crash` never succeeds.
 pub fn check(history: &History, exempt: &[&str]) -> StatsResult {
     let mut result = StatsResult::default();
@@ -69,7 +69,7 @@ pub fn check(history: &History, exempt: &[&str]) -> StatsResult {
     }
     let Counts { count, ok_count, fail_count, info_count, .. } = result.total;
     if result.violations.is_empty() && ok_count == 0 && count > result.staged_count {
-        // Exempt operations may always fail, but a run in which no operation succeeded has tested nothing.
+        // Exempt operations need not succeed, but a run in which no operation succeeded has tested nothing.
         let text = format!("no operation succeeded: {fail_count} failed, {info_count} of unknown outcome");
         result.violations.push(Finding::overall(Anomaly::NoSuccess, text));
     }

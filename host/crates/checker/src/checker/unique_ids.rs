@@ -20,7 +20,7 @@ const EXPLAINED: usize = 1000;
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct UniqueIdsResult {
-    /// False if an ID occurs twice. Otherwise unknown if the IDs cannot be compared.
+    /// False if an ID occurs twice. Unknown if no violation was found, but the IDs cannot be compared.
     #[serde(rename = "valid?")]
     pub valid: Valid,
     /// The number of `generate` invocations.
@@ -30,7 +30,7 @@ pub struct UniqueIdsResult {
     /// The number of IDs that occur more than once.
     pub duplicated_count: usize,
     /// A map from each duplicated ID to its number of occurrences, sorted by ID. Only the 48 most frequent IDs are
-    /// listed, and larger IDs win ties.
+    /// listed. Among equally frequent IDs, the larger ones are kept.
     pub duplicated: Value,
     /// The smallest and the largest ID, ignoring `null`.
     pub range: [Value; 2],
@@ -86,8 +86,8 @@ fn duplicates<'h>(acknowledged: &[&'h Op]) -> Vec<Vec<&'h Op>> {
     duplicates
 }
 
-/// The duplicated IDs in ascending order, each with its number of occurrences. Of IDs that compare as equal, such as 1
-/// and 1.0, only the first is kept, because Maelstrom stores them in a sorted map.
+/// The duplicated IDs in ascending order, each with its number of occurrences. If several IDs compare as equal, such as
+/// 1 and 1.0, only the first is kept, because Maelstrom uses the IDs as keys of a sorted map.
 fn counts<'h>(duplicates: &[Vec<&'h Op>]) -> Vec<(&'h Value, usize)> {
     let mut counts: Vec<(&Value, usize)> = duplicates.iter().map(|ops| (&ops[0].value, ops.len())).collect();
     counts.sort_unstable();
@@ -102,8 +102,9 @@ fn most_frequent(mut counts: Vec<(&Value, usize)>) -> Value {
     Value::Map(most_frequent.into_iter().map(|(id, count)| (id.clone(), Value::Int(count as i64))).collect())
 }
 
-/// The smallest and largest ID according to Clojure's `compare`, ignoring `null`. The later ID wins a tie. Fails with
-/// the first operation whose ID cannot be compared; Maelstrom's verdict is unknown in that case.
+/// The smallest and largest ID according to Clojure's `compare`, ignoring `null`. If two IDs compare as equal, the
+/// later one is used. Fails with the first operation whose ID cannot be compared; Maelstrom's verdict is unknown in
+/// that case.
 fn range<'h>(acknowledged: &[&'h Op]) -> Result<[Value; 2], &'h Op> {
     let mut range: Option<(&Value, &Value)> = None;
     for op in acknowledged.iter().filter(|op| !op.value.is_null()) {

@@ -23,8 +23,8 @@ pub enum Valid {
 }
 
 impl Valid {
-    /// Derives a verdict from findings: false if there are violations, otherwise unknown if anything is unjudged, and
-    /// otherwise true.
+    /// Derives a verdict from findings: `False` if `violations` is not empty, `Unknown` if only `unjudged` has entries,
+    /// and `True` if both are empty.
     pub fn of(violations: &[Finding], unjudged: &[Finding]) -> Valid {
         match (violations, unjudged) {
             ([], []) => Valid::True,
@@ -82,7 +82,8 @@ pub struct Finding {
     /// The nodes that caused the problem or were affected by it.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub nodes: Vec<InvolvedNode>,
-    /// The journal numbers of messages that demonstrate the problem, excluding the messages of the involved operations.
+    /// Messages that demonstrate the problem, identified by their numbers in the run's message journal. The requests
+    /// and replies of the involved operations are not listed.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub messages: Vec<u32>,
     /// The location of the evidence in the checker's detailed result, as a JSON pointer (RFC 6901) such as
@@ -92,7 +93,7 @@ pub struct Finding {
     /// Further lines to show below the text, such as a backtrace.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub details: Vec<String>,
-    /// The number of similar findings that were omitted. Only the last finding of a truncated list sets this.
+    /// The number of similar findings that were omitted. It is nonzero only in the last finding of a truncated list.
     #[serde(skip_serializing_if = "is_zero")]
     pub others: usize,
     /// Whether `--strict` treats this warning as a violation. Such a warning describes incorrect behaviour that the
@@ -196,7 +197,7 @@ impl Finding {
         }
     }
 
-    /// Creates a finding that is located at one operation.
+    /// Creates a finding about a problem that was observed in `op`.
     pub fn at(kind: Anomaly, op: &Op, text: String) -> Finding {
         Finding { op_index: Some(op.index), time_ns: Some(op.time_ns), ..Finding::overall(kind, text) }
     }
@@ -223,8 +224,8 @@ impl Finding {
         }
     }
 
-    /// Creates a warning that the history proves nothing, with `text` as the reason. This is not a violation, but the
-    /// warning is marked as strict, because `--strict` requires proof.
+    /// Creates a warning that the history proves nothing, with `text` as the reason. The warning has
+    /// [`Finding::is_strict`] set, because `--strict` does not accept a history that proves nothing.
     pub fn nothing_judged(text: &str) -> Finding {
         Finding::overall(Anomaly::NothingJudged, text.to_owned()).strictly()
     }
@@ -234,8 +235,8 @@ impl Finding {
         self.kind == Anomaly::NothingJudged && self.is_strict
     }
 
-    /// Creates a finding about nodes, which must be listed earliest first. The finding takes the time of the first
-    /// node.
+    /// Creates a finding about nodes. `nodes` must be sorted by time, earliest first. The finding's time is that of the
+    /// first entry.
     pub fn of_nodes(kind: Anomaly, nodes: Vec<InvolvedNode>, text: String) -> Finding {
         let time_ns = nodes.first().map(|first| u64::try_from(first.time_ns).unwrap_or_default());
         Finding { time_ns, nodes, ..Finding::overall(kind, text) }

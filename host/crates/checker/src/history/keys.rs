@@ -1,6 +1,6 @@
-//! Keys that operations give in a separate field, as in `{"f": "write", "key": "a", "value": 1}`. Jepsen puts the key
-//! inside the value, as in `["a", 1]`, and the checkers that check each key separately expect that form. All other
-//! checkers ignore the `key` field.
+//! Support for operations that have a separate `key` field, as in `{"f": "write", "key": "a", "value": 1}`. Jepsen puts
+//! the key inside the value, as in `["a", 1]`, and the checkers that check each key separately expect that form. All
+//! other checkers ignore the `key` field.
 
 use std::mem;
 

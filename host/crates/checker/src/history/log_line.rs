@@ -5,7 +5,7 @@
 use super::Value;
 use super::value::edn;
 
-/// The namespaces that log operations, in different versions of Jepsen.
+/// The Clojure namespaces under which different versions of Jepsen log operations.
 const LOGGERS: [&str; 2] = ["jepsen.util", "jepsen.print"];
 
 const TYPES: [&str; 4] = [":invoke", ":ok", ":fail", ":info"];

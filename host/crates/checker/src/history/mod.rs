@@ -47,12 +47,12 @@ pub struct History {
     /// For each record, the index of the matching completion or invocation, or [`NONE`].
     partner: Vec<u32>,
     contacts: Option<Contacts>,
-    /// The operations' original indices, if they differ from the operations' positions.
+    /// Each record's index in the input. `None` if those indices equal the records' positions in this history.
     indices: Option<Vec<usize>>,
     /// Whether the history was read from a file without timestamps.
     is_untimed: bool,
     notes: FileNotes,
-    /// If this history is a view of part of another history, the indices of the operations in that part.
+    /// If this history is a view that exposes only some records of another history, the indices of those records.
     part: Option<Vec<usize>>,
 }
 

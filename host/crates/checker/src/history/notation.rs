@@ -55,7 +55,7 @@ fn outcome(invocation: &Op, completion: Option<&Op>) -> String {
 
 fn result(invocation: &Op, returned: &Value) -> String {
     match (&*invocation.f, invocation.value.as_list(), returned) {
-        // Avoid `as_list`, which would expand a long list and cache the copy for every read in a report.
+        // Avoid `as_list`: it would make and cache a full copy of a `Value::Long`, for every read in a report.
         ("read" | "get", Some([asked, _]), Value::List(pair)) if pair.len() == 2 && pair[0] == *asked => {
             value(&pair[1])
         }
@@ -112,8 +112,8 @@ fn step(step: &Value, is_done: bool) -> Option<String> {
     })
 }
 
-/// Formats the messages of a poll, by key. If the text would be truncated, only the offsets are shown, so that later
-/// keys remain visible.
+/// Formats the messages of a poll, grouped by key. If the full text would be truncated, shows only the messages'
+/// offsets, so that the later keys still fit.
 fn polled(logs: &Value) -> Option<String> {
     let (mut whole, mut brief) = (Vec::new(), Vec::new());
     for (name, log) in logs.as_map()?.iter().take(MAX_BYTES) {

@@ -175,8 +175,8 @@ impl Serialize for Op {
     }
 }
 
-/// The error message for a map without `type`. Such a map is usually not an operation at all, so the message uses its
-/// keys to guess the user's mistake.
+/// The error message for a map without `type`. Such a map is usually not an operation at all, so this function guesses
+/// the user's mistake from the map's keys.
 fn without_type(record: &Value) -> String {
     let entries = record.as_map().unwrap_or_default();
     let holds_maps =

@@ -20,7 +20,8 @@ pub trait Page: Send + Sync + 'static {
 /// The oldest page is packed once the uncompressed pages exceed this size. Most runs never reach it.
 const PLAIN_BYTES: usize = 8 << 20;
 
-/// The number of unpacked pages to cache. A small cache suffices, because consecutive lookups usually hit nearby pages.
+/// The number of decompressed pages to cache. A small cache suffices, because consecutive lookups usually hit nearby
+/// pages.
 const OPENED: usize = 4;
 
 /// The number of pages that may wait for background compression. If the backlog grows beyond this, the writing thread
@@ -117,7 +118,7 @@ impl<P: Page> Pages<P> {
         let packed = Arc::new(Packed { plain: Mutex::new(Some(page)), bytes: OnceLock::new() });
         let meant = Arc::downgrade(&packed);
         rayon::spawn(move || {
-            // The pages may already have been dropped, if the run has ended.
+            // If the run has ended, the page may have been dropped before this task starts.
             if let Some(packed) = meant.upgrade() {
                 packed.pack();
             }

@@ -7,8 +7,8 @@ use super::{History, NONE, Op, Process, Value};
 
 impl History {
     /// Calls `visit` with a view of each part. A part is an ascending list of indices, and must contain both the
-    /// invocation and the completion of each of its operations. `value` transforms the operations' values. Records
-    /// outside the part appear as blank nemesis records.
+    /// invocation and the completion of each of its operations. `value` transforms the operations' values. In a view,
+    /// each record outside the part is replaced by an empty fault-injector record, so all indices stay the same.
     pub(crate) fn for_each_part(
         &self,
         parts: Vec<Vec<usize>>,

@@ -27,8 +27,9 @@ impl ProcessNames {
         })
     }
 
-    /// Replaces the provisional numbers in `ops`. Each name gets its numeric suffix if that number is free, and
-    /// otherwise the lowest free number. Returns the names, keyed by their final numbers.
+    /// Replaces the provisional numbers in `ops`. A name such as `client-2` gets the number at its end. If the name has
+    /// no such number, or the number is taken, the name gets the lowest free number. Returns the names, keyed by their
+    /// final numbers.
     pub fn renumber(self, ops: &mut [Op]) -> BTreeMap<u64, String> {
         if self.0.is_empty() {
             return BTreeMap::new();

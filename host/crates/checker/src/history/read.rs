@@ -52,8 +52,8 @@ pub struct FileNotes {
     pub process_names: BTreeMap<u64, String>,
     /// The first `time` that is neither a number nor a date.
     pub unreadable_time: Option<Value>,
-    /// Whether reads succeeded, but none of them has a `value` field. Their results are then missing, or are in a field
-    /// with another name.
+    /// True if some reads succeeded, but none of them has a `value` field. The reads' results are then missing, or are
+    /// in a field with another name.
     pub lacks_results: bool,
 }
 
@@ -69,10 +69,11 @@ pub struct FileNotes {
 ///
 /// [`Op::from_value`] describes the optional fields of an operation. This function also infers missing data:
 ///
-/// * An operation without `f` is a `txn` if its value is a list of micro-operations. Otherwise, a completion without
+/// * An operation without `f` is a `txn` if its value is a list of micro-operations. Any other completion without
 ///   `f` takes the `f` of its invocation.
 /// * If no operation has a `process`, each invocation gets its own process. A completion is then matched with the
-///   oldest open invocation that has the same micro-operations or value, or else the same key, or else the same `f`.
+///   oldest open invocation that has the same `f` and the same micro-operations or value. If there is none, the same
+///   `f` and key suffice. If that also fails, the same `f` suffices.
 /// * If a history has only completions of transactions, each transaction is assumed to start when its process completed
 ///   the previous one. The first transaction of each process starts at the beginning of the history.
 /// * If the start of a history is missing, completions without an invocation are assumed to have been invoked at the
@@ -256,8 +257,8 @@ fn history_of(field: Option<Value>) -> Result<Recorded, String> {
     operations.matched().map_err(|error| error.to_string())
 }
 
-/// Fails if the record is so large that a checker's result, which may quote it many times, would exceed the memory
-/// limit.
+/// Fails if the record is too large. A checker's result may quote a record many times, and all those copies must fit
+/// within the memory limit.
 fn ensure_quotable(record: &Value) -> Result<(), String> {
     const SMALL_BYTES: usize = 1 << 20;
     const QUOTES: usize = 32;
@@ -313,8 +314,8 @@ impl Operations {
         Ok(())
     }
 
-    /// Matches invocations with completions and builds the result. The indices in an error count only the records that
-    /// were passed to `add`.
+    /// Matches invocations with completions and builds the result. Indices in an error refer to the records that were
+    /// passed to `add`, and do not count inferred invocations.
     fn matched(mut self) -> Result<Recorded, HistoryError> {
         self.times.apply(&mut self.ops);
         let notes = FileNotes {

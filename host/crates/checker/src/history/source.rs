@@ -157,7 +157,8 @@ impl<'r> Source<'r> {
         self.text[self.at..].lines().next().unwrap_or_default()
     }
 
-    /// Skips the rest of the line. After this call, only white space is skipped between tokens, not EDN comments.
+    /// Skips the rest of the line. From then on, the source skips white space between tokens, but does not skip EDN
+    /// comments.
     pub fn pass_line(&mut self) {
         self.at += self.line().len();
         self.notation = Notation::Json;

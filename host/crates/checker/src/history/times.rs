@@ -7,8 +7,8 @@ use jiff::tz::Offset;
 
 use super::{Op, Value};
 
-/// The longest duration that is interpreted as seconds. It means eleven days in seconds but only a millisecond in
-/// nanoseconds, so a longer history must be in nanoseconds.
+/// The longest history whose timestamps may be interpreted as seconds. A million seconds is over eleven days, so
+/// timestamps that span a larger range are assumed to be nanoseconds.
 const LONGEST_S: f64 = 1e6;
 
 /// The times of the operations read so far.

@@ -19,7 +19,7 @@ pub(super) struct Unnamed {
     /// Invocations without a process that have no completion yet, oldest first.
     open: Vec<Invocation>,
     pub names: ProcessNames,
-    /// Whether some completion matched several open invocations equally well.
+    /// Whether some completion matched several open invocations equally well, so that its pairing is a guess.
     pub is_guessed: bool,
 }
 
@@ -145,9 +145,9 @@ pub(super) fn invoked(ops: Vec<Op>) -> Vec<Op> {
     invoked
 }
 
-/// Inserts the invocations that were lost when the start of a history was cut off, and returns their number. If a
-/// process's first record is a completion, its invocation is inserted at the start of the history. The real order of
-/// these invocations is unknown.
+/// Inserts the invocations that were lost when the start of a history was cut off, and returns how many were inserted.
+/// If a process's first record is a completion, its invocation is inserted at the start of the history. The real order
+/// of these invocations is unknown.
 pub(super) fn begun_before(ops: &mut Vec<Op>) -> usize {
     let is_of_client = |op: &&Op| op.process != Process::Nemesis;
     if !ops.iter().filter(is_of_client).any(|op| op.kind == Kind::Invoke) {

@@ -1,13 +1,14 @@
 //! Reconciles a file's record order with its timestamps when some records are misplaced. An invocation that was logged
-//! late moves earlier, and a completion that was logged early moves later, each to match its timestamp. This only
-//! widens an operation's interval, so one operation precedes another only if the file order and the timestamps agree.
+//! late moves earlier, and a completion that was logged early moves later, each to match its timestamp. These moves can
+//! widen an operation's interval, but never narrow it. Afterwards, one operation precedes another only if both the file
+//! order and the timestamps say so.
 
 use rustc_hash::FxHashMap;
 
 use super::{History, Kind, Op, Process};
 
-/// Widening is abandoned if more than one in this many records conflicts with the order of its process. The file then
-/// probably concatenates separate logs, whose clocks may differ.
+/// Widening can make consecutive operations of one process overlap. If there is more than one such conflict per this
+/// many records, widening is abandoned. The file then probably concatenates separate logs, whose clocks may differ.
 const CONFLICT_SHARE: usize = 10;
 
 impl History {
@@ -74,7 +75,7 @@ impl History {
 
 /// The indices of a longest subsequence of records whose times never decrease.
 fn longest_ordered<'h>(ops: impl Iterator<Item = &'h Op>) -> Vec<usize> {
-    // `ends[n]` is the record with the earliest time that ends an ordered subsequence of length `n + 1`.
+    // Among the records that end an ordered subsequence of length `n + 1`, `ends[n]` has the earliest time.
     let mut ends: Vec<&Op> = Vec::new();
     let mut previous = FxHashMap::default();
     for op in ops {

@@ -10,7 +10,8 @@ const MARK_BYTES: usize = 3;
 
 /// Decodes UTF-16, drops a byte-order mark, and turns CR LF and CR into LF.
 ///
-/// UTF-16 without a mark is recognized if it begins with an ASCII character. Anything else passes through unvalidated.
+/// UTF-16 without a mark is recognized if it begins with an ASCII character. Other input is assumed to be UTF-8, and is
+/// not validated.
 pub fn decoded(input: impl Read) -> impl Read {
     Decoder { input, encoding: None, raw: Vec::new(), text: Vec::new(), taken: 0, follows_cr: false }
 }

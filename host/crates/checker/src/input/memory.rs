@@ -9,8 +9,8 @@ use std::io::{self, Read};
 use std::path::Path;
 use std::sync::LazyLock;
 
-/// The share of memory that input may fill. The remainder leaves room for the largest vector to double once more, and
-/// for the checker to run.
+/// The share of memory that input may fill. The rest is reserved for the checker, and for one more doubling of the
+/// largest vector's capacity.
 const SHARE_PERCENT: u64 = 40;
 
 /// A stream checks the memory limit each time it has read this many bytes. Parsed values take up to 40 times as much
@@ -22,7 +22,8 @@ pub fn ensure_room(more_bytes: usize) -> io::Result<()> {
     let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
     let usage = |name: &str| number_after(&status, name).unwrap_or(0) << 10;
     let (data, resident) = (usage("VmData:"), usage("VmRSS:"));
-    // Exclude code and reserved ranges from the cap. They use address space, but do not grow with the input.
+    // Subtract code and reserved ranges from the address-space limit. They count towards that limit, but do not grow
+    // with the input.
     let address_space =
         CAPS.address_space.map(|cap| cap.saturating_sub(usage("VmSize:").saturating_sub(data)));
     let budgets = [(CAPS.data, data), (address_space, data), (CAPS.resident, resident)];

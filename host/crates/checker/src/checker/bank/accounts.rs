@@ -61,15 +61,16 @@ fn text(name: &Value) -> Cow<'_, str> {
     name.as_str().map_or_else(|| name.to_string().into(), Cow::Borrowed)
 }
 
-/// The accounts that may exist. Jepsen reads them from the test's options, but a history lacks those options, so they
-/// are inferred.
+/// The accounts that may exist. Jepsen reads the accounts from the test's options. A history does not include those
+/// options, so this checker infers the accounts from the operations.
 pub(super) struct Accounts {
     /// The account names. `None` if some transfer does not name its accounts, in which case any account may exist.
     names: Option<HashSet<String>>,
 }
 
 impl Accounts {
-    /// Collects the accounts in `initial`, which comes from a correct read, and the accounts that any transfer names.
+    /// Collects the accounts that appear in `initial` or in any transfer. `initial` holds the balances of a reference
+    /// read, preferably one with the correct total.
     pub fn of(history: &History, initial: &[Balance<'_>]) -> Accounts {
         let transfers = history.invocations().filter(|op| op.f == "transfer");
         let transferred = transfers.flat_map(|op| ["from", "to"].map(|end| op.value.get(end)));

@@ -1,5 +1,6 @@
 //! Jepsen's bank checker (`jepsen.tests.bank`): every read of all accounts must add up to the same total, and no
-//! balance may be negative. A read that sees half of a transfer violates this, and so does a lost update of a balance.
+//! balance may be negative. The total changes if a read sees only half of a transfer, or if an update of a balance is
+//! lost.
 
 mod accounts;
 
@@ -29,7 +30,8 @@ pub struct Options {
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct BankResult {
-    /// False if a read violates an invariant. Otherwise unknown if a read's value cannot be parsed as balances.
+    /// False if a read violates an invariant. Unknown if no violation was found, but a read's value cannot be parsed as
+    /// balances.
     #[serde(rename = "valid?")]
     pub valid: Valid,
     /// The number of reads that were checked.
@@ -71,8 +73,8 @@ pub struct WrongReads {
     pub last: WrongRead,
 }
 
-/// Checks a history whose `read` operations return a map from accounts to balances, or a list of balances. Transfers
-/// are used only to learn which accounts may exist.
+/// Checks a history whose `read` operations return a map from accounts to balances, or a list of balances. The checker
+/// takes only the account names from transfers, and ignores their amounts.
 pub fn check(history: &History, options: &Options) -> BankResult {
     let (mut reads, mut unjudged) = (Vec::new(), Vec::new());
     for op in history.oks("read") {

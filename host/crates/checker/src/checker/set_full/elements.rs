@@ -1,5 +1,5 @@
-//! Assigns consecutive numbers to elements, so that their state fits in arrays and a long read usually needs no
-//! hashing.
+//! Assigns consecutive numbers to a set's elements. The checker can then keep per-element state in arrays, and can
+//! usually process a long read without hashing.
 
 use std::collections::HashMap;
 
@@ -15,7 +15,8 @@ const NONE: u32 = u32::MAX;
 #[derive(Default)]
 pub(super) struct Elements<'h> {
     values: Vec<&'h Value>,
-    /// The number of each small integer element, indexed by the element. [`NONE`] if the element has no number yet.
+    /// Maps each small integer element to its assigned number. The element is the array index, and the entry is
+    /// [`NONE`] if no number has been assigned.
     array: Vec<u32>,
     map: HashMap<&'h Value, u32>,
 }

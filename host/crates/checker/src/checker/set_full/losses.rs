@@ -24,8 +24,8 @@ pub(super) fn of(history: &History, elements: &[Element]) -> Vec<Finding> {
     findings
 }
 
-/// Warns about elements that are stable because the last read contains them, but that another final read misses.
-/// Maelstrom accepts this, although that other read is wrong.
+/// Warns about elements that the last read contains but another final read misses. Maelstrom counts such an element as
+/// stable, although the final read that misses it is wrong.
 pub(super) fn unspread(history: &History, elements: &[Element]) -> Option<Finding> {
     let is_missing = |element: &&Element| {
         let absent = element.last_absent.filter(|absent| Some(*absent) > element.known);
@@ -37,7 +37,8 @@ pub(super) fn unspread(history: &History, elements: &[Element]) -> Option<Findin
     missing.truncate(TOLD);
     let reads = LatestReads::of(history, &missing);
     let adds = adds(history, &missing);
-    // `finding` skips an element if every node's latest read contains it, because only a node's last read counts.
+    // A node may have read again after it missed an element. `finding` skips the element if every node's latest read
+    // contains it.
     let mut findings = missing.into_iter().filter_map(|element| finding(history, element, &reads, &adds));
     let mut first = findings.next()?.strictly();
     match findings.count() {
@@ -83,7 +84,7 @@ impl<'h> LatestReads<'h> {
     }
 
     /// Splits the nodes or processes into those whose latest read contains the element and those whose latest read
-    /// misses it. Only reads that began after the element was known count.
+    /// misses it. Ignores reads that began before the element was known to exist.
     fn with_and_without(&self, element: &Element) -> [Vec<&str>; 2] {
         let begun_since = self.all.iter().filter(|(_, began, _)| Some(*began) > element.known);
         let (with, without): (Vec<_>, Vec<_>) =
@@ -92,7 +93,8 @@ impl<'h> LatestReads<'h> {
     }
 }
 
-/// Maps each element that was first known through a read to the index of the first invocation that added it.
+/// Maps elements to the index of the first invocation that added them. Covers only the elements whose existence was
+/// first proved by a read, rather than by an acknowledged add.
 fn adds<'h>(history: &'h History, elements: &[&Element]) -> HashMap<&'h Value, usize> {
     let is_read_first =
         |element: &&&Element| element.known.is_some_and(|known| history.ops()[known].f == "read");
@@ -142,7 +144,7 @@ fn finding(
     let seen = element
         .last_present
         .filter(|present| history.completion_of(*present).is_some_and(|op| op.index != known.index));
-    // The first operation of the finding is always the one that added the element.
+    // The finding's list of operations always starts with the one that added the element.
     let added = adds.get(&element.element).map(|add| (*add, "added"));
     let parts =
         [added, Some(proof), seen.map(|present| (present, "last seen")), Some((missed.index, "missing"))];

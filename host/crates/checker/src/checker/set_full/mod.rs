@@ -1,6 +1,6 @@
-//! Checks that a set keeps the elements that were added to it (spec
-//! 12.1), for the broadcast and g-set workloads. The verdicts match Jepsen's `set-full`. They depend only on the latest
-//! reads, and only on elements that a client tried to add. Any other irregularity becomes a warning.
+//! Checks that a set keeps the elements that were added to it (spec 12.1), for the broadcast and g-set workloads. The
+//! verdicts match Jepsen's `set-full`. A verdict depends only on whether the latest reads contain the elements that
+//! clients tried to add. Other problems, such as duplicates in a read, are reported as warnings.
 
 mod elements;
 mod losses;
@@ -28,12 +28,15 @@ const TOLD: usize = 1000;
 #[derive(Clone, Debug, Default, PartialEq, serde::Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct SetFullResult {
-    /// False if an element was lost. Otherwise unknown if no element is stable, or if a read's value was not a list.
+    /// False if an element was lost. Unknown if no violation was found, but no element is stable or a read's value was
+    /// not a list.
     #[serde(rename = "valid?")]
     pub valid: Valid,
-    /// The elements that took longest to become visible everywhere, slowest first. Larger elements win ties.
+    /// The elements that took longest to become visible everywhere, slowest first. If latencies are equal, the larger
+    /// element comes first.
     pub worst_stale: Vec<Element>,
-    /// Always 0, as in Maelstrom, whose test for duplicates is inverted. Duplicates are reported as warnings instead.
+    /// Always 0, to match Maelstrom, whose check for duplicates has an inverted condition. This checker reports
+    /// duplicates as warnings instead.
     pub duplicated_count: usize,
     /// The number of distinct elements that clients tried to add.
     pub attempt_count: usize,
@@ -54,8 +57,8 @@ pub struct SetFullResult {
     /// Quantiles of the time that stable elements took to become visible everywhere. `None` if no element is stable.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub stable_latencies: Option<Quantiles>,
-    /// The histogram behind `stable_latencies`: the number of elements for each latency in milliseconds. Maelstrom does
-    /// not report this field.
+    /// The histogram from which `stable_latencies` is computed: the number of elements for each latency in
+    /// milliseconds. Maelstrom does not report this field.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub stable_latency_counts: BTreeMap<u64, usize>,
     /// Quantiles of the time for which lost elements were visible. `None` if no element is lost.
@@ -86,7 +89,8 @@ pub enum Outcome {
     Stable,
     /// The element was known to exist, but the latest read does not contain it.
     Lost,
-    /// The element is neither stable nor lost: either nothing proves that it exists, or no read began late enough.
+    /// The element is neither stable nor lost: either nothing proves that it exists, or no read began after it was
+    /// known to exist.
     NeverRead,
 }
 
@@ -98,15 +102,17 @@ pub struct Element {
     pub element: Value,
     /// The element's final status.
     pub outcome: Outcome,
-    /// For a stable element, the milliseconds from when it became known until the last read that missed it.
+    /// For a stable element, the milliseconds from the `known` completion to the start of the last read that missed the
+    /// element.
     pub stable_latency: Option<u64>,
-    /// For a lost element, the milliseconds from when it became known until the last read that contained it.
+    /// For a lost element, the milliseconds from the `known` completion to the start of the last read that contained
+    /// the element.
     pub lost_latency: Option<u64>,
     /// The first completion that proved that the element exists: an acknowledged add, or a read that contained it.
     pub known: Option<usize>,
-    /// The invocation of the last read to begin that missed the element.
+    /// Among the reads that missed the element, the invocation of the one that began last.
     pub last_absent: Option<usize>,
-    /// The invocation of the last read to begin that contained the element.
+    /// Among the reads that contained the element, the invocation of the one that began last.
     #[serde(skip)]
     pub last_present: Option<usize>,
 }
@@ -248,7 +254,7 @@ impl Element {
         self.stable_latency.is_some_and(|latency| latency > 0)
     }
 
-    /// Describes the element and how it became known, for the start of a finding.
+    /// Returns the opening words of a finding, which name the element and the operation that proved its existence.
     fn introduction(&self, history: &History, known: &Op) -> String {
         let source = match (&*known.f, history.node_of(known.process)) {
             ("read", _) => "first read by",

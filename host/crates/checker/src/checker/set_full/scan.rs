@@ -1,5 +1,5 @@
-//! A single pass over the history. It records the last read that contained each element, the last read that missed it,
-//! and any irregularities in the reads.
+//! A single pass over the history. For each element, the pass records the last read that contained the element and the
+//! last read that missed it. The pass also collects warnings about the reads.
 
 use std::collections::BTreeMap;
 
@@ -14,10 +14,10 @@ use crate::history::{History, Kind, Op, Value};
 pub(super) struct Sightings {
     /// The first completion that proves that the element exists.
     pub known: Option<usize>,
-    /// The invocation of the last `ok` read to begin that contained the element.
+    /// Among the `ok` reads that contained the element, the invocation of the one that began last.
     pub last_present: Option<usize>,
-    /// The invocation of the last `ok` read to begin that missed the element. Only reads that completed after the add
-    /// was invoked count.
+    /// Among the `ok` reads that missed the element, the invocation of the one that began last. Reads that completed
+    /// before the add was invoked are ignored.
     pub last_absent: Option<usize>,
 }
 
@@ -95,8 +95,8 @@ struct Pass<'h> {
     /// The number of elements whose add has been invoked so far. These are the elements with numbers below `live`.
     live: usize,
     sightings: Table,
-    /// For each element number, the completion that proved the element's existence before a repeated add reset its
-    /// sightings.
+    /// A repeated add resets an element's [`Sightings`]. This map keeps the `known` completion from before the reset,
+    /// keyed by element number.
     forgotten: BTreeMap<usize, usize>,
     /// For each element, the sequence number of the last read that contained it. Reads are numbered from 1, and 0 means
     /// none.
@@ -131,7 +131,7 @@ impl<'h> Pass<'h> {
         }
     }
 
-    /// Starts tracking an element. As in Maelstrom, a repeated add discards the element's earlier sightings.
+    /// Starts tracking an element. As in Maelstrom, a repeated add discards the element's earlier [`Sightings`].
     fn invoke_add(&mut self, op: &'h Op) {
         let number = self.elements.number(&op.value);
         self.live = self.live.max(number + 1);
@@ -217,7 +217,7 @@ impl<'h> Pass<'h> {
     }
 }
 
-/// Incorrect behaviour of a set that Maelstrom's checker accepts. It is reported as warnings.
+/// Set anomalies that Maelstrom's checker overlooks. This checker reports them as warnings.
 #[derive(Default)]
 pub(super) struct Oddities<'h> {
     /// For each attempted element, whether any attempt to add it may have succeeded.
@@ -226,7 +226,7 @@ pub(super) struct Oddities<'h> {
     failed: Oddity<'h>,
     premature: Oddity<'h>,
     duplicated: Oddity<'h>,
-    /// The first lost element that Maelstrom overlooks because a repeated `add` discarded its sightings.
+    /// The first loss that Maelstrom overlooks because a repeated `add` reset the element's [`Sightings`].
     hidden_loss: Option<Finding>,
 }
 

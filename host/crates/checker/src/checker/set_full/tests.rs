@@ -1,5 +1,5 @@
-//! Tests the set cases of spec
-//! 17 and the warnings, and compares the checker with a direct implementation of its definition.
+//! Tests the warnings and the set examples in spec 17. Also compares the checker with a direct implementation of its
+//! definition.
 
 use std::collections::BTreeMap;
 
@@ -85,8 +85,8 @@ fn of_an_element_that_some_nodes_still_have_it_is_told_which() {
     );
 }
 
-/// Without this warning, a node that receives every element but forwards none would pass whenever its final read is the
-/// last.
+/// Suppose that a node receives every element but forwards none. Without this warning, the history would pass whenever
+/// that node performs the last of the final reads.
 #[test]
 fn a_final_read_that_misses_what_another_one_has_is_a_warning_for_strict_eyes() {
     let history = |last: &str| {

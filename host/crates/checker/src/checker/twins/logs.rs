@@ -107,7 +107,7 @@ fn errors(history: &History) -> BTreeSet<&'static str> {
 }
 
 /// For consecutive operations of one process on one key, pairs the last message of the earlier operation with the first
-/// message of the later one. A pair is omitted if an `assign` removed the key in between.
+/// message of the later one. A pair is omitted if an `assign` between the two operations unassigned the key.
 fn neighbours<'h>(
     history: &'h History,
     messages: &[Message<'h>],

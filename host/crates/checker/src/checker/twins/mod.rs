@@ -27,12 +27,13 @@ pub(super) fn cases() -> ProptestConfig {
     }
 }
 
-/// A client's next step, which completes its open operation or else invokes a new one.
+/// A client's next step. If the client has an open operation, the step completes it. If not, the step invokes one.
 #[derive(Clone, Copy, Debug)]
 struct Step {
     client: u64,
-    /// `what` selects the operation to invoke, and `value` is its argument.
+    /// Selects the operation to invoke.
     what: u8,
+    /// The argument of the operation to invoke.
     value: i64,
     /// Selects the result that a completion returns.
     shown: u8,

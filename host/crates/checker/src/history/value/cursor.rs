@@ -33,8 +33,8 @@ impl<'t> Cursor<'t> {
         if self.at < self.next_check {
             return Ok(());
         }
-        // Report the error before the end of the text, because the caller responds to an error at the end by reading
-        // more input.
+        // Place the error before the end of the text. The caller treats an error at the very end as incomplete input,
+        // and would read more.
         let offset = self.text.floor_char_boundary(self.at - 1);
         self.next_check = self.at + CHECK_INTERVAL_BYTES;
         memory::ensure_room(0).map_err(|error| ParseError { offset, reason: error.to_string() })

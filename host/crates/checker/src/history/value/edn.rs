@@ -1,6 +1,6 @@
 //! A parser for EDN as Jepsen writes it (github.com/edn-format/edn), plus the numbers, regular expressions and
-//! namespaced maps of Clojure's reader. Metadata is dropped, and so are tags on values other than strings. Maps are
-//! rejected as keys, because no history needs them.
+//! namespaced maps of Clojure's reader. Metadata is dropped, and so are tags on values other than strings. A map key
+//! must not contain a map, because no history needs such keys.
 
 use num_bigint::BigInt;
 
@@ -126,8 +126,8 @@ impl<'t> Parser<'t> {
         }
     }
 
-    /// Parses a regular expression verbatim, without interpreting escapes. The result is a name, so it never equals a
-    /// string.
+    /// Parses a regular expression verbatim, without interpreting escapes. The result is a `Value::Name`, so it never
+    /// equals a string.
     fn regular_expression(&mut self) -> Result<Value, ParseError> {
         let start = self.cursor.at;
         self.cursor.at += 1;
@@ -246,8 +246,8 @@ fn in_namespace(namespace: &str, entries: Box<[(Value, Value)]>) -> Vec<(Value, 
     entries.into_iter().map(|(name, value)| (key(name), value)).collect()
 }
 
-/// Reduces a ratio to lowest terms. The result is an integer if the denominator becomes 1, and otherwise a name such as
-/// `1/2`.
+/// Reduces a ratio to lowest terms. If the denominator becomes 1, the result is an integer. Any other ratio becomes a
+/// `Value::Name` such as `1/2`.
 fn ratio(numerator: &str, denominator: &str) -> Result<Value, String> {
     let part = |digits: &str| -> Result<BigInt, String> {
         match digits.bytes().all(|byte| byte.is_ascii_digit()) && !digits.is_empty() {

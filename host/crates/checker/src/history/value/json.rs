@@ -7,13 +7,15 @@ use super::number::number_of;
 use super::{MAX_DEPTH, ParseError, Sharing, Value};
 
 impl Sharing {
-    /// Parses exactly one JSON value, sharing its strings and long lists with previously seen values.
+    /// Parses exactly one JSON value. Strings and runs of list elements that occurred in earlier values reuse the
+    /// earlier allocations.
     pub fn read(&mut self, json: &str) -> Result<Value, ParseError> {
         parse(json, Some(self))
     }
 }
 
-/// Parses exactly one value. With `sharing`, the value shares its strings and long lists with previously seen values.
+/// Parses exactly one value. If `sharing` is given, strings and runs of list elements that occurred in earlier values
+/// reuse the earlier allocations.
 pub(super) fn parse(text: &str, sharing: Option<&mut Sharing>) -> Result<Value, ParseError> {
     let mut parser = Parser { cursor: Cursor::new(text), sharing };
     let value = parser.value(0)?;
@@ -84,8 +86,9 @@ impl Parser<'_, '_> {
         }
     }
 
-    /// Parses the rest of an array that has reached `LONG` elements. Whole pieces are shared, but the strings and lists
-    /// inside the remaining elements are not.
+    /// Parses the rest of an array that has reached `LONG` elements. The array is split into runs of consecutive
+    /// elements, and `sharing` stores each distinct run once. Strings and lists nested inside the remaining elements
+    /// are not deduplicated individually.
     fn long_array(
         &mut self,
         beginning: Vec<Value>,

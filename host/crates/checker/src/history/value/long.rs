@@ -1,5 +1,6 @@
-//! Deduplicates the values of a history: repeated strings and pieces of long lists are stored once. For example,
-//! successive reads of a growing set return nearly the same list, so only the changed pieces take new memory.
+//! Deduplicates the values of a history. Long lists are split into pieces, which are runs of consecutive elements. Each
+//! distinct piece and each repeated string is stored once. For example, successive reads of a growing set return nearly
+//! the same list, so only the changed pieces take new memory.
 
 use std::borrow::Borrow;
 use std::hash::{Hash, Hasher};
@@ -215,8 +216,9 @@ impl Growing {
         }
     }
 
-    /// Predicts that the last piece has the same successor as last time. If `text` starts with that successor's JSON,
-    /// appends the successor without parsing, and returns the number of bytes to skip.
+    /// A fast path that guesses the next piece: the one that followed the current last piece in an earlier list. If
+    /// `text` starts with the guessed piece's JSON, appends that piece without parsing, and returns the number of bytes
+    /// to skip.
     pub fn push_known(&mut self, text: &str, sharing: &Sharing) -> Option<usize> {
         let next = self.last.filter(|_| self.rest.is_empty()).and_then(|last| sharing.pieces[last].1)?;
         let piece = &sharing.pieces[next].0;
@@ -254,7 +256,8 @@ impl Growing {
     }
 }
 
-/// Whether these elements form a complete piece even if the list continues after them.
+/// Whether a piece would end after these elements even in the middle of a list, because it has the maximum length or
+/// its last element's hash marks a boundary.
 fn is_whole(elements: &[Value]) -> bool {
     elements.len() == LONGEST_PIECE || elements.last().is_some_and(is_last)
 }

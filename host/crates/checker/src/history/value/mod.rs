@@ -163,7 +163,7 @@ impl Value {
         }
     }
 
-    /// The value a map holds under a string key.
+    /// Looks up a string key in a map, and returns its value.
     pub fn get(&self, key: &str) -> Option<&Value> {
         let (_, value) = self.as_map()?.iter().find(|(candidate, _)| candidate.as_str() == Some(key))?;
         Some(value)

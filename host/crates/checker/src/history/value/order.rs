@@ -27,7 +27,8 @@ impl Value {
             (Value::Map(_), _) | (_, Value::Map(_)) => None,
             _ if self.rank() != other.rank() => None,
             _ if self.rank() == NUMBER => Some(compare_numbers(self, other)),
-            // Names are comparable only within one kind: keywords with keywords, and symbols with symbols.
+            // A `Value::Name` is comparable only with one of the same kind: keywords with keywords, symbols with
+            // symbols.
             (Value::Name(left), Value::Name(right)) if sigil(left) != sigil(right) => None,
             _ => Some(self.cmp(other)),
         }
@@ -91,8 +92,8 @@ impl Hash for Value {
 }
 
 /// A total order that agrees with `Eq` and extends [`Value::compare`]. Values of different types are ordered by type.
-/// If two values tie numerically, such as `[1]` and `[1.0]`, their first difference decides, and an integer sorts
-/// before a float.
+/// Values that are numerically equal but not identical, such as `[1]` and `[1.0]`, are ordered by the first place where
+/// they differ: the integer sorts before the float.
 impl Ord for Value {
     fn cmp(&self, other: &Value) -> Ordering {
         self.order(other, compare_numbers).then_with(|| self.order(other, compare_and_tell_apart))
@@ -131,8 +132,8 @@ impl PartialOrd for Value {
     }
 }
 
-/// Whether two maps of the same size are equal. Each pair of values is compared only once, because comparing twice
-/// would take exponential time in nested maps.
+/// Whether two maps of the same size are equal. Each pair of values is compared only once. Comparing in both directions
+/// would double the work at every level of nested maps.
 fn have_equal_entries(left: &[(Value, Value)], right: &[(Value, Value)]) -> bool {
     if left.iter().zip(right).all(|((a, _), (b, _))| a == b) {
         return left.iter().zip(right).all(|((_, x), (_, y))| x == y);
@@ -163,8 +164,8 @@ fn sigil(name: &str) -> Option<char> {
     name.chars().next().filter(|first| matches!(first, ':' | '\\' | '#'))
 }
 
-/// Orders names by kind, then by namespace, then by name. A name without a namespace sorts before the names that have
-/// one.
+/// Orders `Value::Name`s by kind (such as keyword or symbol), then by namespace, then by the text after the namespace.
+/// A name without a namespace sorts before the names that have one.
 fn compare_names(left: &str, right: &str) -> Ordering {
     let parts = |name: &str| -> (Option<char>, Option<Vec<u16>>, Vec<u16>) {
         let sigil = sigil(name);

@@ -8,8 +8,8 @@ use rustc_hash::FxHashMap;
 use super::{Long, Value};
 use crate::history::column::{Column, take};
 
-/// The maximum number of strings in the dictionary. In a history with more distinct strings, most strings are unique
-/// anyway.
+/// The maximum number of strings in the dictionary. If a history has more distinct strings, most of them occur only
+/// once, so a larger dictionary would save little.
 const MAX_STRINGS: usize = 4096;
 
 /// The dictionary for encoding values. Decoding needs the same dictionary.
@@ -18,7 +18,8 @@ pub struct Words {
     strings: Vec<Arc<str>>,
     /// The dictionary number of each string. Numbers start at 1, because 0 marks an inline string.
     numbers: FxHashMap<Arc<str>, u64>,
-    /// Long lists are stored by reference instead of being encoded, because they already share their pieces.
+    /// The long lists, which the encoding refers to by index. They are not encoded, because they are already
+    /// deduplicated.
     lists: Vec<Long>,
 }
 
