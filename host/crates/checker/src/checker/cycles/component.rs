@@ -11,8 +11,9 @@ pub type Naming = [Dependency; 3];
 /// Prefers the label that gives the most severe anomaly, as Elle does for list-append.
 pub const WRITES_FIRST: Naming = [Dependency::Ww, Dependency::Wr, Dependency::Rw];
 
-/// Prefers `wr`, as Elle does for rw-register. There, every `ww` edge is inferred from a transaction that also read the
-/// value it overwrote, so a write cycle is also a cycle of information flow, and is reported as G1c.
+/// Prefers `wr`, as Elle does for rw-register. In that workload, every `ww` edge is inferred from a transaction that
+/// also read the value it overwrote. A write cycle is therefore also a cycle of information flow, and is reported as
+/// G1c.
 pub const READS_FIRST: Naming = [Dependency::Wr, Dependency::Ww, Dependency::Rw];
 
 /// The data dependencies, as opposed to process order and real-time order.
@@ -50,7 +51,7 @@ pub fn classify(by: &[Dependency]) -> Anomaly {
     Anomaly::of_cycle(class, strength)
 }
 
-/// One strongly connected component, in which each edge is reduced to at most one data dependency.
+/// One strongly connected component. An edge with several data dependencies keeps only the one that `naming` prefers.
 pub(super) struct Component<'c> {
     pub(super) named: Graph,
     members: &'c [u32],
@@ -64,7 +65,8 @@ impl<'c> Component<'c> {
             let name = naming.into_iter().find(|dependency| relations.contains(*dependency));
             relations.without(DATA).union(name.map_or(Relations::default(), |name| Relations::of(&[name])))
         });
-        // The search for nonadjacent anti-dependencies needs two states per node.
+        // The search for nonadjacent anti-dependencies visits each node in two states: reached by an anti-dependency,
+        // or reached by another edge.
         let paths = ShortestPaths::new(2 * named.node_count());
         Component { named, members, naming, paths }
     }

@@ -69,7 +69,8 @@ pub struct DataStep {
     pub key: Value,
     /// The value that the first transaction wrote or read. `null` stands for the initial state.
     pub value: Value,
-    /// The value that the second transaction wrote. `None` if it read the first transaction's write instead.
+    /// The value that the second transaction wrote. `None` if the second transaction read the first transaction's write
+    /// instead.
     #[serde(rename = "value'", skip_serializing_if = "Option::is_none")]
     pub next_value: Option<Value>,
     /// The index of the micro-operation within the first transaction.

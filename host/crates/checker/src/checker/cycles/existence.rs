@@ -6,7 +6,8 @@ use super::graph::{Dependency, Graph, Relations};
 use super::model::{Model, ModelSet};
 use crate::checker::Anomaly;
 
-/// A set of operations that contains a cycle, in a subgraph that a consistency model requires to be acyclic.
+/// Evidence that a consistency model is violated: these operations contain a cycle of edge types that the model
+/// forbids.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CycleExists {
     /// The violated requirement.
@@ -45,7 +46,7 @@ const fn require(
     Requirement { anomaly, model, edges, nonadjacent_rw }
 }
 
-/// The requirements of all models, with weaker models before the models that imply them.
+/// The requirements of all models, ordered so that each model precedes the stronger models that imply it.
 pub const REQUIREMENTS: &[Requirement] = {
     use Anomaly::*;
     use Dependency::*;

@@ -1,15 +1,14 @@
-//! Maps each class of dependency cycle to its anomaly, and defines which anomalies imply which (spec
-//! 13.3,
-//! 13.5). The cycle search reports only the `-item` classes. If a history has predicate reads, the cycles that depend
-//! on them are reclassified afterwards.
+//! Maps each class of dependency cycle to its anomaly, and defines which anomalies imply others (spec 13.3, 13.5). The
+//! cycle search reports a cycle with anti-dependencies as an `-item` anomaly, such as `G2-item`. A cycle that needs a
+//! predicate read is reclassified afterwards.
 
 use std::fmt;
 use std::str::FromStr;
 
 use crate::checker::Anomaly;
 
-/// The class of a cycle, determined by its data dependencies (spec
-/// 13.3; Adya's thesis, chapter 4). The variants are ordered from most to least severe.
+/// The class of a cycle, determined by its data dependencies (spec 13.3; Adya's thesis, chapter 4). The variants are
+/// ordered from most to least severe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum CycleClass {
     /// Write dependencies only.
@@ -100,8 +99,8 @@ impl Anomaly {
         (Anomaly::Pl1CycleExists..=Anomaly::PlSsCycleExists).contains(&self)
     }
 
-    /// Whether this anomaly makes a verdict unknown instead of invalid, because it is not a fault of the system under
-    /// test.
+    /// Whether this anomaly makes a verdict unknown instead of invalid. Such an anomaly is not a fault of the system
+    /// under test.
     pub fn is_inconclusive(self) -> bool {
         matches!(self, Anomaly::EmptyTransactionGraph | Anomaly::CycleSearchTimeout)
     }

@@ -1,10 +1,11 @@
 //! Finds cycles in which no two anti-dependencies are adjacent. Snapshot isolation forbids these cycles (Cerone and
 //! Gotsman, "Analysing Snapshot Isolation").
 //!
-//! A closed *walk* with this property is easy to find, in a graph with two states per node. If the walk visits an
-//! operation twice, it can be split there into two closed walks, and at least one of them keeps the property. Splitting
-//! therefore always yields a simple cycle of this class or of a more severe class. Only if it yields nothing but more
-//! severe cycles does the search enumerate all simple cycles. That enumeration can exhaust the budget.
+//! A closed *walk* is like a cycle, but may visit an operation more than once. A closed walk without adjacent
+//! anti-dependencies is easy to find with `Graph::without_adjacent_rw`. If the walk visits an operation twice, it can
+//! be split there into two closed walks, and at least one of them has no adjacent anti-dependencies. Splitting
+//! therefore always yields a simple cycle that is G-nonadjacent or of a more severe class. If splitting yields only
+//! more severe cycles, the search enumerates all simple cycles. That enumeration can exhaust the budget.
 
 use super::component::{Component, FoundCycle, edges_of};
 use super::graph::{ACYCLIC, Dependency, Graph, Relations};
@@ -66,8 +67,8 @@ fn simple_cycles(walk: Vec<u32>, states: &Graph) -> Vec<Vec<u32>> {
             simple.push(walk);
             continue;
         };
-        // A state records how its operation was reached. Each part keeps the state that matches its own edge into the
-        // repeated operation.
+        // A state records whether its operation was reached by an anti-dependency. The repeated operation has one state
+        // per visit, and each part keeps the state of the visit that its own edges lead to.
         let inner = [&walk[second..=second], &walk[first + 1..second]].concat();
         let outer = [&walk[..=first], &walk[second + 1..]].concat();
         open.extend([inner, outer].into_iter().filter(|part| !has_adjacent_rw(part)));
@@ -90,8 +91,8 @@ fn has_adjacent_rw(walk: &[u32]) -> bool {
     walk.iter().zip(next).any(|(state, next)| state % 2 == 1 && next % 2 == 1)
 }
 
-/// Enumerates the simple cycles that start with the anti-dependency from `from` to `to`, and returns the first
-/// nonadjacent cycle.
+/// Enumerates the simple cycles that start with the anti-dependency from `from` to `to`. Returns the first cycle that
+/// has two or more anti-dependencies, no two of them adjacent.
 fn exhaustive(
     component: &Component,
     states: &Graph,

@@ -1,6 +1,5 @@
 //! Compares sends with polls, to find messages that should not have been polled and messages that were never polled
-//! (spec
-//! 9.8).
+//! (spec 9.8).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -72,8 +71,8 @@ pub(super) fn precommitted_reads(records: &Records) -> Cases {
     cases
 }
 
-/// Finds messages that were definitely in the log but that no `ok` poll returned, although some poll returned a later
-/// message.
+/// Finds lost messages. A message is lost if it was definitely in the log and some poll returned a later message, but
+/// no `ok` poll returned the message itself.
 pub(super) fn lost_writes(records: &Records, logs: &Logs) -> Cases {
     let bounds = read_bounds(records, logs);
     // For each key, find the first message at the highest index that polls reached.
@@ -193,7 +192,7 @@ fn unsent<'r, 'h>(records: &'r Records<'h>) -> impl Iterator<Item = (MessageId, 
     unsent.filter_map(|message| Some((message, &records.ops[records.first_reader_of.get(message)?])))
 }
 
-/// Finds keys that appear in `ok` polls, but for which no such poll returned a message with an offset.
+/// Finds keys that `ok` polls mention, but for which no `ok` poll returned a message with an offset.
 pub(super) fn keys_polled_in_vain(records: &Records, logs: &Logs) -> impl Iterator<Item = Finding> {
     let bounds = read_bounds(records, logs);
     let ok = records.ops.iter().filter(|record| record.op.kind == Kind::Ok);
@@ -218,8 +217,8 @@ pub struct Unseen {
     pub messages: BTreeMap<Value, BTreeSet<Value>>,
     /// The indices of the first few operations that sent an unseen message.
     pub senders: Vec<usize>,
-    /// Whether these messages have no known sender: the last poll returned them, for a key that no earlier operation
-    /// mentions. Jepsen's checker reports such messages as unseen.
+    /// Whether all of these messages were in fact polled. Jepsen's checker reports the messages of the last poll as
+    /// unseen if no earlier operation mentions their key.
     pub is_polled: bool,
 }
 
@@ -229,9 +228,9 @@ const SENDERS: usize = 8;
 /// Finds the messages that are unseen at the end of the history. Only `ok` operations count.
 ///
 /// This reproduces a quirk of Jepsen's checker: if the very last operation polls a key that no earlier operation
-/// mentioned, the polled messages count as unseen. Jepsen subtracts polled messages from sent messages key by key,
-/// which leaves a key that was only polled in the result until the next operation. The system under test is not at
-/// fault, so `certain` excludes these messages.
+/// mentioned, the polled messages count as unseen. Jepsen subtracts polled messages from sent messages key by key, and
+/// that subtraction keeps the polled messages of a new key until the next operation. The system under test is not at
+/// fault, so these messages are excluded if `certain` is true.
 pub(super) fn unseen(records: &Records, certain: bool) -> Option<Unseen> {
     // For each key mentioned so far, the messages that were sent to it and never read.
     let mut sent: BTreeMap<KeyId, Vec<MessageId>> = BTreeMap::new();

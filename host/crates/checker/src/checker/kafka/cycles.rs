@@ -1,7 +1,5 @@
 //! Finds cycles between message dependencies and real-time order. For example, a poll must not return a message whose
-//! send began after the poll ended (spec
-//! 9.8,
-//! 13.3).
+//! send began after the poll ended (spec 9.8, 13.3).
 
 use super::logs::Logs;
 use super::records::{MessageId, Placed, Record, Records};

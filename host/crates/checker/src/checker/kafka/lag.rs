@@ -1,5 +1,4 @@
-//! Measures how stale polls were. Lag is not an error, because a log may be read late (spec
-//! 9.8).
+//! Measures how stale polls were. Lag is not an error, because a log may be read late (spec 9.8).
 
 use std::cmp::Reverse;
 
@@ -8,7 +7,7 @@ use rustc_hash::FxHashMap;
 use super::records::{KeyId, Placed, Record, Records};
 use crate::history::{History, Kind, Op, Process, Value};
 
-/// The staleness of one poll: a lower bound on how long the log had already contained messages that the polling process
+/// The staleness of one poll. It is a lower bound on the age of the oldest message in the log that the polling process
 /// still had not seen.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Lag {
@@ -99,9 +98,9 @@ impl Candidate<'_> {
 struct Session<'h> {
     seen: FxHashMap<KeyId, Seen>,
     poll_count: usize,
-    /// The polls that can have the worst lag, because no subsequent poll of this process has a later invocation time.
-    /// Each entry is (poll number, invocation, completion index). If timestamps always increase, only the last poll
-    /// remains.
+    /// The polls that can have the worst lag. A poll is removed when the process makes another poll with a later
+    /// invocation time. Each entry is (poll number, invocation, completion index). If timestamps always increase, only
+    /// the last poll remains.
     latest: Vec<(usize, &'h Op, usize)>,
 }
 
@@ -109,7 +108,7 @@ struct Session<'h> {
 #[derive(Clone, Copy)]
 struct Seen {
     offset: i64,
-    /// The number of the process's first poll at which this offset applied.
+    /// The number of the first poll at which this was the process's highest seen offset.
     since: usize,
 }
 
@@ -134,8 +133,8 @@ impl<'h> Session<'h> {
         self.poll_count += 1;
     }
 
-    /// The worst lag for `key` among the polls since `seen.since`, which is the lag of the poll that began last. `None`
-    /// if there was no such poll.
+    /// The worst lag for `key` among the polls from number `seen.since` onwards. The poll that began last has the worst
+    /// lag. `None` if there was no such poll.
     fn lag(&self, growth: &Growth, key: KeyId, seen: Seen) -> Option<Candidate<'h>> {
         let place = self.latest.partition_point(|(number, ..)| *number < seen.since);
         let (_, invocation, completed) = *self.latest.get(place)?;
@@ -172,7 +171,8 @@ impl Growth {
         Growth(growth)
     }
 
-    /// How long before `time_ns` the log had grown beyond `offset`, or 0 if it had not yet.
+    /// The time from when the log grew beyond `offset` until `time_ns`. 0 if the log had not grown beyond `offset` by
+    /// then.
     fn lag(&self, key: KeyId, offset: i64, time_ns: u64) -> u64 {
         let steps = &self.0[key];
         let beyond = steps.get(steps.partition_point(|(reached, _)| *reached <= offset));

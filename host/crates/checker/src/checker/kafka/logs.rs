@@ -1,6 +1,6 @@
-//! Reconstructs the content of each log from the history (spec
-//! 9.8). The sources are the offsets that polls returned, regardless of the poll's outcome, and the offsets assigned to
-//! sends that took effect. Offsets may have gaps of any size, and the gaps use no memory.
+//! Reconstructs the content of each log from the history (spec 9.8). The sources are the offsets that polls returned,
+//! regardless of the poll's outcome, and the offsets assigned to sends that took effect. Offsets may have gaps of any
+//! size, and the gaps use no memory.
 
 use std::collections::BTreeMap;
 
@@ -29,7 +29,8 @@ pub(super) struct Logs {
     /// The inverse of `by_index`. A message that occurs twice maps to its later index. A message that is not in
     /// `by_index` has no entry.
     index_of: Places,
-    /// The lowest index at which each message was seen, including at offsets with conflicting messages.
+    /// The lowest index at which each message was seen. An index is a position in the log with the gaps between offsets
+    /// removed. Unlike `index_of`, this covers every message at an offset that has several.
     pub first_index_of: Places,
     /// The highest index at which each message was seen.
     pub last_index_of: Places,
@@ -142,7 +143,7 @@ impl Logs {
     }
 
     /// The operations that demonstrate a case of [`Logs::inconsistent_offsets`], with their roles. The case does not
-    /// store them, because it has only Jepsen's fields.
+    /// store these operations, because a case holds only the fields that Jepsen reports.
     pub fn parts_of_conflict(&self, records: &Records, case: &Case) -> Option<Vec<(usize, String)>> {
         let (key, offset) = (case.value("key")?, case.value("offset")?.as_i64()?);
         let key = records.keys.iter().position(|other| *other == key)?;
@@ -196,8 +197,9 @@ fn inconsistent_offset(
     Case { op: witnesses.iter().map(|(_, record, _)| record.op.index).max(), fields, text }
 }
 
-/// Picks two of the conflicting messages at one offset. Each comes with an operation that saw it at that offset, and
-/// with whether that operation is its send. Sends are preferred, because they show which nodes assigned the offset.
+/// Picks two of the conflicting messages at one offset. For each message, returns an operation that saw the message at
+/// that offset, and whether that operation sent it. Sends are preferred, because they show which nodes assigned the
+/// offset.
 fn rivals<'r, 'h>(
     records: &'r Records<'h>,
     messages: &[MessageId],

@@ -36,8 +36,9 @@ pub use report::KafkaResult;
 /// Options for the Kafka checker.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Options {
-    /// Whether to add write dependencies between sends, in the order of their offsets. Cycles through sends can then be
-    /// found, but they are allowed, because sends are not isolated from each other. Maelstrom does not use this option.
+    /// Whether to add write dependencies between sends, in the order of their offsets. The checker can then find cycles
+    /// through sends. Those cycles do not make a history invalid, because sends are not isolated from each other.
+    /// Maelstrom does not use this option.
     pub ww_deps: bool,
 }
 
@@ -54,8 +55,7 @@ pub struct Errors {
 }
 
 /// Errors that are reported but do not make a history invalid, because one transaction's sends may interleave with
-/// those of other transactions (spec
-/// 9.8).
+/// those of other transactions (spec 9.8).
 const ALLOWED: [Anomaly; 6] = {
     use Anomaly::*;
     [IntSendSkip, G0, G0Process, G0Realtime, Pl1CycleExists, StrongPl1CycleExists]
@@ -140,7 +140,7 @@ pub fn check(history: &History, options: &Options) -> KafkaResult {
 const NEED_EVERY_OPERATION: [Anomaly; 4] =
     [Anomaly::LostWrite, Anomaly::PollSkip, Anomaly::UnwrittenRead, Anomaly::EmptyTransactionGraph];
 
-/// The maximum number of findings for each kind of obstacle.
+/// The maximum number of findings for each kind of condition that `obstacles` reports.
 const OBSTACLES: usize = 8;
 
 /// Finds the "obstacles": conditions that prevent Jepsen's checker from reaching a verdict.

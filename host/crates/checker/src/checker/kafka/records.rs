@@ -143,8 +143,8 @@ impl<'h> Records<'h> {
         self.messages[message].1
     }
 
-    /// The index of the first operation that polled a message. If no operation did, the index of the operation that
-    /// sent it.
+    /// The index of the first operation that polled a message. If no operation polled the message, the index of the
+    /// operation that sent it.
     pub fn first_seen(&self, message: MessageId) -> Option<usize> {
         let place = self.first_reader_of.get(message).or_else(|| self.writer_of.get(message))?;
         Some(self.ops[place].op.index)

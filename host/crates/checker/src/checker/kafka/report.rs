@@ -54,9 +54,11 @@ impl KafkaResult {
         self
     }
 
-    /// Describes the offset conflict that most likely caused the first case of `kind`, preferring a conflict that
-    /// involves the same message, and then the same key. Two messages at one offset also cause lost, skipped and
-    /// reordered messages. Short outputs print only the first finding, so that finding must mention the root cause.
+    /// Describes the offset conflict (two messages at one offset) that most likely caused the first case of `kind`.
+    /// Prefers a conflict that involves the same message, and then one that involves the same key.
+    ///
+    /// Such a conflict also causes lost, skipped and reordered messages. A short output prints only the first finding,
+    /// so that finding must mention the root cause.
     fn conflict_behind(&self, kind: Anomaly) -> Option<String> {
         fn case(evidence: &Evidence) -> Option<&Case> {
             if let Evidence::Case(case) = evidence { Some(case) } else { None }

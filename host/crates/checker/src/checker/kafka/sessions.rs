@@ -1,6 +1,6 @@
-//! Checks each client's session (spec
-//! 9.8): its polls must advance through a log without skipping or going back, and its sends must be stored in the order
-//! in which it sent them. Consecutive messages within one operation are checked in the same way.
+//! Checks each client's session (spec 9.8): its polls must advance through a log without skipping or going back, and
+//! its sends must be stored in the order in which it sent them. Consecutive messages within one operation are checked
+//! in the same way.
 
 use std::collections::HashSet;
 
@@ -115,11 +115,12 @@ fn inside<'r>(
 /// An operation, with its first or last message for one key. The message is `None` if the operation polled no message.
 type End<'r, 'h> = (&'r Record<'h>, Option<MessageId>);
 
-/// Calls `compare` for consecutive operations of the same process on the same key. It passes the previous operation
-/// that `remember` accepted with its last message, and the current operation with its first message.
+/// Calls `compare` for consecutive operations of the same process on the same key. `compare` receives the previous
+/// operation with its last message, and the current operation with its first message. An operation counts as the
+/// previous one only if `remember` returns true for it.
 ///
-/// An `assign` that may have taken effect resets the process's position in each key that it does not name, because the
-/// process may resume those keys at any offset.
+/// If an `assign` may have taken effect, the process's previous operation is forgotten for each key that the `assign`
+/// omits. The process may later resume those keys at any offset.
 fn walk<'r, 'h>(
     history: &'h History,
     records: &'r Records<'h>,

@@ -97,10 +97,11 @@ pub(super) struct Calls {
     pub slots: usize,
     /// The register values, indexed by `ValueId`.
     pub values: Vec<Value>,
-    /// Set if any call appends. A `ValueId` then identifies one of these prefixes, instead of an entry of `values`.
+    /// Present if any call appends. A `ValueId` then identifies one of these string prefixes, instead of an entry of
+    /// `values`.
     pub prefixes: Option<Prefixes>,
-    /// The writes with unknown outcomes whose values no call observed, as (invocation index, value). These writes are
-    /// omitted from `calls`.
+    /// The writes that have an unknown outcome and whose value no call observed. Each entry is (invocation index,
+    /// value). These writes are omitted from `calls`.
     pub unread: Vec<(usize, ValueId)>,
     /// The history indices of all `ok` completions on this key, including reads of `null`.
     pub oks: Vec<usize>,
@@ -158,13 +159,13 @@ impl Calls {
         builder.finish()
     }
 
-    /// Finds the first returning call that needs a value that no call can have written by then. Such a call is illegal
-    /// in every order.
+    /// Finds the first call that, at its return, needs a value that cannot have been written yet. Such a call is
+    /// illegal in every order.
     pub fn impossible(&self) -> Option<CallId> {
         let mut is_obtainable = vec![false; self.values.len().max(1)];
         is_obtainable[INITIAL as usize] = true;
-        // The compare-and-sets whose expected value is not obtainable yet, as a map from that value to their new
-        // values.
+        // The compare-and-sets that expect a value that cannot have been written yet. Maps each expected value to the
+        // values that those calls would write.
         let mut waiting: FxHashMap<ValueId, Vec<ValueId>> = FxHashMap::default();
         for event in &self.events {
             let call = match *event {
@@ -203,8 +204,8 @@ impl Calls {
 /// A function that splits an operation's value into its key and its argument.
 pub(super) type Parts = fn(&Op) -> Result<(&Value, &Value), Unjudgeable>;
 
-/// Chooses how to split the values of this history. A history may describe a single register without keys, as Knossos's
-/// examples do. Its reads are then invoked with `null` instead of `[key, null]`.
+/// Chooses how to split each operation's value into a key and an argument. A history may describe a single register
+/// without keys, as Knossos's examples do. In such a history, reads are invoked with `null` instead of `[key, null]`.
 pub(super) fn parts_of(history: &History) -> Parts {
     let plain = || history.invocations().filter(|op| matches!(&*op.f, "read" | "write"));
     let is_pair = |op: &Op| op.value.as_list().is_some_and(|parts| parts.len() == 2);
@@ -359,10 +360,10 @@ impl Builder {
         Calls { object, values, unread, oks, failed, malformed, ..Calls::of(calls) }
     }
 
-    /// Drops the calls with unknown outcomes whose written value no other call needs. It is always safe to assume that
-    /// such a call never took effect. Returns the dropped writes.
+    /// Drops each call that has an unknown outcome and writes a value that no other call needs. It is always safe to
+    /// assume that such a call never took effect. Returns the dropped writes.
     fn drop_useless(&mut self) -> Vec<(usize, ValueId)> {
-        // Keep every call if a mismatch was observed, because any write could explain that mismatch.
+        // Keep every call if a compare-and-set reported a mismatch, because any write could explain that mismatch.
         if self.calls.iter().any(|call| matches!(call.effect, Effect::Differs(_))) {
             return Vec::new();
         }

@@ -26,8 +26,8 @@ pub(super) const FAILING: &str = "cannot be linearized";
 /// A list of operations, as pairs of history index and role label.
 pub(super) type Roles = Vec<(usize, &'static str)>;
 
-/// Finds the calls that conflict with the failing call, whose completion index is `returned`. The result includes the
-/// failing call. `None` if no small selection proves the failure.
+/// Returns the failing call and the calls that conflict with it. `returned` is the index of the failing call's
+/// completion. `None` if no small selection of calls proves the failure.
 pub(super) fn find(calls: &Calls, returned: usize) -> Option<Roles> {
     let failing = calls.calls.iter().position(|call| call.returned == Some(returned))?;
     let mut prefix = Prefix { calls: &calls.calls, failing, end: returned, sources: BTreeMap::new() };
@@ -70,8 +70,8 @@ impl Prefix<'_> {
             && other.effect.leaves().or(other.effect.needs()) != reader.effect.needs()
     }
 
-    /// The last call that contradicts `reader`. `reader` cannot have observed any write that finished before that call
-    /// began.
+    /// Finds the last call that finished before `reader` began and left the register with a value that `reader` does
+    /// not accept. If a write finished before that call began, `reader` cannot have observed the write.
     fn replaced_by(&self, reader: CallId) -> Option<CallId> {
         self.all().rev().find(|(_, call)| self.contradicts(call, reader)).map(|(id, _)| id)
     }
@@ -95,8 +95,8 @@ impl Prefix<'_> {
         sources
     }
 
-    /// Explains a stale read with the last write of the stale value, and a call that ran entirely between that write
-    /// and the failing call.
+    /// Explains a stale read. Selects the last write of the stale value, and a later call that replaced the value or
+    /// saw a newer one before the failing call began.
     fn overwrite(&mut self, needed: ValueId, last: CallId) -> Option<Vec<(CallId, &'static str)>> {
         let writes =
             self.all().filter(|(id, call)| *id != self.failing && call.effect.leaves() == Some(needed));

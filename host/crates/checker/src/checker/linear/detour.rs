@@ -1,6 +1,6 @@
-//! Backtracking for the linearizability search. The search normally keeps only a few configurations. If it gets stuck
-//! after discarding some, it takes a "detour": it rewinds, and keeps more configurations until it has passed the event
-//! where it was stuck.
+//! Backtracking for the linearizability search. The search normally keeps only a few configurations (possible search
+//! states) and discards the rest. If it then gets stuck, it takes a "detour": it rewinds, and keeps more configurations
+//! until it has passed the event where it was stuck.
 
 use std::collections::BTreeMap;
 
@@ -11,8 +11,9 @@ use super::set::SlotSet;
 /// The number of configurations kept per register value, outside a detour.
 pub(super) const NARROW: usize = 8;
 
-/// The first detour rewinds by twice `LENGTH` events. `STRIDE` is the number of events between checkpoints.
+/// Half the number of events that the first detour rewinds.
 const LENGTH: usize = 8;
+/// The number of events between checkpoints.
 const STRIDE: usize = 16;
 
 /// A range of events that the search repeats with more configurations.
@@ -26,8 +27,8 @@ pub(super) struct Detour {
 }
 
 impl Detour {
-    /// Plans a detour for a search that is stuck at event `at`. It is twice as long and four times as wide as `before`,
-    /// the previous detour, which failed.
+    /// Plans a detour for a search that is stuck at event `at`. `before` is the previous detour, which failed. The new
+    /// detour rewinds twice as far and keeps four times as many configurations.
     pub fn around(at: usize, before: Option<&Detour>) -> Detour {
         let first = Detour { length: LENGTH, width: NARROW, until: at };
         let before = before.unwrap_or(&first);
@@ -53,8 +54,8 @@ impl Trail {
         if now.at < last + STRIDE {
             return;
         }
-        // Thin out old checkpoints exponentially: a checkpoint lives twice as long for each trailing zero bit in its
-        // number.
+        // Thin out old checkpoints exponentially. Each trailing zero bit in a checkpoint's number doubles how long the
+        // checkpoint is kept.
         let nth = now.at / STRIDE;
         self.0.retain(|moment| {
             let number = moment.at / STRIDE;
@@ -78,11 +79,12 @@ pub(super) struct Moment {
     pub at: usize,
     /// The configurations that are possible at this point.
     pub configs: Vec<Config>,
-    /// Whether the width limit forced the search to discard a configuration before this point.
+    /// Whether the search has discarded a configuration before this point, because it had too many for one register
+    /// value.
     pub is_truncated: bool,
     /// The pending calls, grouped by effect. Each group is sorted by return time, and calls that never return come
     /// last.
     pub pending: BTreeMap<Effect, Vec<CallId>>,
-    /// The slots of the pending writes and appends.
+    /// The pending writes and appends, as a bit set indexed by `Call::slot`.
     pub pending_writes: SlotSet,
 }

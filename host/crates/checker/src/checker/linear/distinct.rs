@@ -2,10 +2,11 @@
 //! identifies its write, so linearizability can be decided in nearly linear time, regardless of concurrency (Gibbons &
 //! Korach, "Testing Shared Memories", 1997).
 //!
-//! In any valid order, a value's write and its reads are adjacent, and a compare-and-set joins the calls of two values.
-//! Each such group of calls is a *block*. Block A must precede block B if a call in A returns before a call in B
-//! begins. A valid order exists if each block has a valid internal order, and no two blocks must each precede the
-//! other. Checking pairs suffices, because any longer cycle of intervals contains such a pair.
+//! In any valid order, a value's reads directly follow its write. A compare-and-set chains the calls of its new value
+//! directly after the calls of its old value. A *block* is the calls of one value, or of one such chain of values.
+//! Block A must precede block B if a call in A returns before a call in B begins. A valid order exists if each block
+//! has a valid internal order, and no two blocks must each precede the other. Checking pairs suffices, because any
+//! longer cycle of blocks contains such a pair.
 
 use super::calls::{CallId, Calls, Effect, Event, INITIAL, ValueId};
 
@@ -28,8 +29,8 @@ pub(super) enum Verdict {
 pub(super) fn judge(calls: &Calls) -> Option<Verdict> {
     let register = Register::new(calls)?;
     let returns: Vec<(usize, CallId)> = calls.events.iter().enumerate().filter_map(returning).collect();
-    // If a prefix of the history has no valid order, no longer prefix has one, so binary search finds the first failing
-    // return.
+    // If a prefix of the history has no valid order, every longer prefix has none either. Binary search therefore finds
+    // the first failing return.
     let mut all = 0..returns.len();
     if register.has_order(calls.events.len()) {
         return Some(Verdict::Linearizable);
@@ -102,7 +103,7 @@ impl<'c> Register<'c> {
     /// internal order.
     fn blocks(&self, now: i64) -> Option<Vec<Span>> {
         let mut values = vec![Span::EMPTY; self.writers.len()];
-        // For each value, the value that a compare-and-set replaces it with.
+        // Maps the old value of each compare-and-set to its new value.
         let mut next: Vec<Option<ValueId>> = vec![None; self.writers.len()];
         let mut heads = vec![INITIAL];
         values[INITIAL as usize] = values[INITIAL as usize].and(BEFORE, BEFORE);
@@ -137,7 +138,7 @@ impl<'c> Register<'c> {
             }
         }
         let blocks: Option<Vec<Span>> = heads.iter().map(|head| block(*head, &values, &mut next)).collect();
-        // Any remaining links are compare-and-sets that depend on each other in a cycle.
+        // Any entries left in `next` are compare-and-sets that depend on each other in a cycle.
         blocks.filter(|_| next.iter().all(Option::is_none))
     }
 }

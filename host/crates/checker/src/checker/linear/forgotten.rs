@@ -1,7 +1,6 @@
 //! Detects forgotten writes: after a write was acknowledged, a later read returns `null` or reports that the key does
-//! not exist. Maelstrom's checker accepts both, because it allows a read of `null` in any state and ignores failed
-//! operations (spec
-//! 9.7).
+//! not exist. Maelstrom's checker accepts both replies, because it allows a read of `null` in any state and ignores
+//! failed operations (spec 9.7).
 
 use rustc_hash::{FxHashMap, FxHashSet};
 

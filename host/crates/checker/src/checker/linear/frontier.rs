@@ -1,4 +1,5 @@
-//! A bounded set of search configurations, from which dominated configurations are removed.
+//! A bounded set of search configurations. A configuration is removed if another one *dominates* it, that is, allows
+//! every continuation that it allows.
 
 use std::collections::BTreeMap;
 
@@ -10,9 +11,9 @@ use super::set::SlotSet;
 pub(super) struct Config {
     /// The register's value.
     pub state: ValueId,
-    /// The pending writes, appends and compare-and-sets that are not linearized yet, and that may still be.
+    /// The *open* calls: pending writes, appends and compare-and-sets that are still available to be linearized.
     pub open: SlotSet,
-    /// The pending calls that must be linearized before they return.
+    /// The *owed* calls: pending calls that still have to be linearized before they return.
     pub owed: SlotSet,
     /// The most recently linearized call. It is used only in reports, and is ignored when configurations are compared.
     pub last: Option<CallId>,
@@ -36,7 +37,7 @@ pub(super) struct Frontier {
     pub by_state: BTreeMap<ValueId, Vec<Config>>,
     pub size: usize,
     width: usize,
-    /// Whether the width limit forced a configuration to be discarded.
+    /// Whether a configuration was discarded because its register value already had `width` configurations.
     pub is_truncated: bool,
 }
 
@@ -45,8 +46,9 @@ impl Frontier {
         Frontier { by_state: BTreeMap::new(), size: 0, width, is_truncated: false }
     }
 
-    /// Adds a configuration, unless an existing configuration dominates it. At the width limit, the configurations with
-    /// the highest `freedom` are kept. Returns whether the configuration was added, and the number of comparisons made.
+    /// Adds a configuration, unless an existing configuration dominates it. If a register value would have more than
+    /// `width` configurations, those with the highest `freedom` are kept. Returns whether the configuration was added,
+    /// and the number of comparisons made.
     pub fn insert(&mut self, config: Config) -> (bool, usize) {
         let rivals = self.by_state.entry(config.state).or_default();
         let compared = rivals.len();

@@ -181,8 +181,8 @@ fn failure(history: &History, accesses: &[Access<'_>], calls: &Calls, stuck: Cal
     (failure, missed.into_iter().chain([(op.index, FAILING)]).collect())
 }
 
-/// Finds an append that a `get` must include but omits. Returns the appended value and the index of the append's
-/// completion.
+/// Finds an append that the result of `get` should include but does not. Returns the appended value and the index of
+/// the append's completion.
 fn missed_append<'h>(accesses: &[Access<'h>], get: &Access<'h>) -> Option<(&'h Value, usize)> {
     let (result, ended) = (get.text().ok()?, get.completion?.index);
     let puts = accesses.iter().filter(|put| put.is("put") && put.invocation.index < ended);

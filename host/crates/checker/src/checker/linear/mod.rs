@@ -153,8 +153,8 @@ impl LinearResult {
         LinearResult { valid: Valid::Unknown, results, error, violations, unjudged, warnings: Vec::new() }
     }
 
-    /// Replaces each violation's involved operations with its entry in `conflicts`, which is keyed by the index of the
-    /// failing operation.
+    /// Sets the operations that each violation lists as involved. `conflicts` maps the index of a failing operation to
+    /// those operations. A violation without an entry is unchanged.
     fn with_conflicts(mut self, mut conflicts: HashMap<usize, Roles>) -> LinearResult {
         let explain = |finding: Finding| match finding.op_index.and_then(|op| conflicts.remove(&op)) {
             Some(roles) => finding.involving(roles),
@@ -174,8 +174,7 @@ explained_by_fields!(LinearResult: violations, unjudged, warnings);
 
 /// Checks a history of reads, writes and compare-and-sets (`read [k, null]`, `write [k, v]`, `cas [k, [from, to]]`). A
 /// read that returns `null` is always legal, and a failed operation has no effect. An operation with an unknown outcome
-/// may take effect at any time after its invocation, or never (spec
-/// 9.7).
+/// may take effect at any time after its invocation, or never (spec 9.7).
 pub fn check(history: &History, budget: &Budget) -> LinearResult {
     match Calls::by_key(history, NegativeReplies::Ignored) {
         Ok(keys) => {

@@ -1,7 +1,8 @@
 //! Linearizability of transactions over several registers: Knossos's `multi-register` model. A transaction is a list of
 //! `[:read k v]` and `[:write k v]`, or `:r` and `:w`. Values may repeat, and a read of `null` is always legal.
 //!
-//! Registers that no transaction connects are checked separately, by the search in [`object`].
+//! Two registers are in the same group if a transaction accesses both. The search in [`object`] checks each group
+//! separately.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
@@ -83,8 +84,8 @@ fn malformed(op: &Op, value: &Value) -> Unjudgeable {
     Unjudgeable::malformed(op, format!("a transaction must be {form}, not {}{advice}", value.told()))
 }
 
-/// Groups the keys that transactions connect, directly or indirectly, and maps each key to the first key of its group.
-/// Empty if there is only one group.
+/// Groups the keys, so that keys accessed by the same transaction are in the same group. Returns a map from each key to
+/// the first key of its group. The map is empty if there is only one group.
 fn groups<'h>(transactions: &Transactions<'h>) -> HashMap<&'h Value, &'h Value> {
     let mut neighbours: HashMap<&Value, HashSet<&Value>> = HashMap::new();
     for pair in transactions.values().flat_map(|steps| steps.windows(2)) {
@@ -152,8 +153,8 @@ impl Model for Registers<'_> {
         serde_json::to_vec(&state).map_err(|error| error.to_string())
     }
 
-    /// Applies a transaction. If a read's recorded value differs from the state, the returned outcome has the correct
-    /// value, so that it does not match the recorded result.
+    /// Applies a transaction. If a read recorded a value that differs from the state, the returned outcome holds the
+    /// state's value instead. The outcome then differs from the recorded result, so the search rejects this step.
     fn step(&mut self, state: &[u8], asked: &Asked) -> Result<Vec<Transition>, String> {
         self.steps += 1;
         if self.steps.is_multiple_of(STEPS_PER_MEMORY_CHECK) {

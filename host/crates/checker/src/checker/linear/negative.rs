@@ -39,15 +39,16 @@ pub(super) fn observation(
 ) -> Option<Effect> {
     match (&*failure.f, error_name(failure)?, argument.as_list()) {
         ("read" | "cas", NO_KEY, _) => Some(Effect::Read(INITIAL)),
-        // Ignore a mismatch with an expected `null`: a store may distinguish a missing key from `null`, but this model
-        // does not.
+        // Ignore a mismatch if the compare-and-set expected `null`: a store may distinguish a missing key from `null`,
+        // but this model does not.
         ("cas", MISMATCH, Some([from, _])) if !from.is_null() => Some(Effect::Differs(id(from))),
         _ => None,
     }
 }
 
 /// Rechecks a history that [`check`](super::check) accepts, this time including its negative replies. Returns a strict
-/// warning for each key that is then not linearizable, and an ordinary warning for each key that exceeds the budget.
+/// warning for each key that is then not linearizable, and an ordinary warning for each key whose search exceeds the
+/// budget.
 pub fn check_negative_replies(history: &History, budget: &Budget) -> Vec<Finding> {
     let keys = Calls::by_key(history, NegativeReplies::Checked).unwrap_or_default();
     let check = |(key, calls): &(Value, Calls)| match search::search(calls, None, budget).0 {

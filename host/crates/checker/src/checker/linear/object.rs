@@ -63,9 +63,9 @@ pub struct Transition {
     pub outcome: Value,
 }
 
-/// How stale the result of a read may be. All other operations must always be linearizable. If writes could take effect
-/// at any time after their acknowledgement, as sequential consistency allows, the search would have no point at which
-/// to stop waiting for them.
+/// How stale the result of a read may be. All other operations must always be linearizable. Sequential consistency
+/// would also let a write take effect at any time after its acknowledgement. That is not supported, because the search
+/// would have to keep every write pending indefinitely.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Freshness {
     /// Reads must not be stale.

@@ -1,6 +1,6 @@
-//! The search states for a string that supports appends. Only a prefix of some read's result can ever be observed, so
-//! all other strings are merged into one state. This prevents the possible orders of unread appends from multiplying
-//! the number of states.
+//! The search states for a string that supports appends. A string can affect a read only if it is a prefix of that
+//! read's result, so all other strings are merged into one state. Otherwise, every possible order of the unread appends
+//! would be a separate state.
 
 use std::cell::RefCell;
 use std::ops::Range;
@@ -29,8 +29,8 @@ pub(super) struct Prefixes {
 #[derive(Debug, Default)]
 struct Table {
     states: Vec<Prefix>,
-    /// The ID of each prefix, keyed by the position in `reads` of the first result with that prefix, and by the
-    /// prefix's length.
+    /// The ID of each prefix. The map's key is a pair: the position in `reads` of the first result with that prefix,
+    /// and the prefix's length.
     ids: FxHashMap<(usize, usize), ValueId>,
     steps: FxHashMap<(ValueId, SuffixId), ValueId>,
 }
@@ -84,7 +84,7 @@ impl Prefixes {
         next
     }
 
-    /// Whether the string of `state` is a prefix of the result of a read that completes at or after `index`.
+    /// Whether some read that completes at or after `index` returns a string that starts with the string of `state`.
     pub fn is_read_from(&self, state: ValueId, index: usize) -> bool {
         state != UNOBSERVED && self.table.borrow().states[state as usize].last_read >= index
     }

@@ -1,5 +1,5 @@
-//! Formats the search's results, both in Maelstrom's format (spec
-//! 9.7) and as text. This module does not affect the verdict.
+//! Formats the search's results, both in Maelstrom's format (spec 9.7) and as text. This module does not affect the
+//! verdict.
 
 use std::collections::BTreeSet;
 
@@ -28,8 +28,8 @@ pub struct Failure {
     pub last_op: Option<Op>,
     /// Up to 10 possible states of the register and the pending operations, just before [`Failure::op`].
     pub configs: Vec<Configuration>,
-    /// Up to 10 sequences of operations that start at one of `configs` and lead to a value that [`Failure::op`]
-    /// contradicts. The last step of each sequence is that contradiction.
+    /// Up to 10 sequences of operations. Each starts at one of `configs` and leads to a register value for which
+    /// [`Failure::op`] is illegal. The last step of each sequence is that illegal operation.
     pub final_paths: Vec<Vec<Transition>>,
     /// A description of the failure.
     pub explanation: String,
@@ -162,8 +162,8 @@ impl<'a> Story<'a> {
         &self.history.ops()[call.returned.unwrap_or(call.invoked)]
     }
 
-    /// Builds the failure for a call. The explanation ends with `cause`, unless the call observed a value that no
-    /// operation can have written.
+    /// Builds the failure for a call. The explanation normally ends with `cause`. If the call observed a value that no
+    /// operation can have written, the explanation says that instead.
     fn failure(&self, call: CallId, cause: &str) -> Failure {
         let Story { history, key, calls } = *self;
         let is_unwritten = calls.object != Object::Mutex && calls.impossible() == Some(call);

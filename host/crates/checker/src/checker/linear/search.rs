@@ -1,7 +1,10 @@
 //! Searches for a valid sequential order of a register's calls (Wing & Gong 1993, with the just-in-time linearization
-//! of Lowe 2017). The search passes through the history once, and tracks all possible configurations, so its memory
-//! grows with the concurrency and not with the history's length. To *place* a call means to append it to the order.
-//! These rules keep the set of configurations small:
+//! of Lowe 2017). The search passes through the history once and tracks all possible configurations, so its memory
+//! grows with the concurrency and not with the history's length.
+//!
+//! To *place* a call means to append it to the order. A *configuration* consists of the register's value, the pending
+//! calls that may still be placed (*open* calls), and those that must still be placed (*owed* calls). These rules keep
+//! the set of configurations small:
 //!
 //! * A call is placed only when necessary: at its return, or when a pending call needs its effect. A read is placed as
 //!   soon as the register holds its value.
@@ -44,8 +47,9 @@ pub(super) struct Stuck {
     pub paths: Vec<Path>,
 }
 
-/// A sequence of calls that leads from a final configuration to a value that the stuck call contradicts. The first
-/// entry is the configuration's last placed call, if any. Each entry includes the register's value after the call.
+/// A sequence of calls that leads from one of `Stuck::configs` to a register value for which the stuck call is illegal.
+/// The first entry is the configuration's last placed call, if any. Each entry includes the register's value after the
+/// call.
 pub(super) type Path = Vec<(Option<CallId>, ValueId)>;
 
 /// The maximum number of configurations and of paths in a report, as in Maelstrom.
@@ -53,10 +57,10 @@ pub(super) const SHOWN: usize = 10;
 
 /// Searches for a valid order of `calls`. Returns the outcome and the amount of budget spent.
 ///
-/// The search starts narrow, keeping only a few configurations. That suffices for most valid histories, and any order
-/// that it finds is valid. If it gets stuck after discarding configurations, it rewinds and retries with a greater
-/// width, going further back and wider on each attempt. A failure is final if no configuration was discarded, or if it
-/// occurs at `impossible`, a call that is already known to be illegal in every order.
+/// The search starts by keeping only a few configurations. That suffices for most valid histories, and any order that
+/// it finds is valid. If it gets stuck after discarding configurations, it rewinds and retries. Each retry rewinds
+/// further and keeps more configurations. A failure is final if no configuration was discarded, or if it occurs at
+/// `impossible`, a call that is already known to be illegal in every order.
 pub(super) fn search(calls: &Calls, impossible: Option<CallId>, budget: &Budget) -> (Outcome, u64) {
     let mut search = Search::new(calls, budget);
     let mut trail = Trail::new(search.now.clone());
@@ -212,8 +216,8 @@ impl<'c> Search<'c> {
             if !is_owed && !is_open {
                 continue;
             }
-            // Also try placing a returning write last, even if it is covered. This is its last chance to become visible
-            // to later calls.
+            // If the returning call is a write, also try placing it last, even if it is no longer owed. This is the
+            // write's last chance to become visible to later calls.
             if is_write {
                 let (_, compared) = after.insert(self.returned(self.place(&config, returning), returning));
                 self.spend(compared / 32, 0)?;
@@ -249,8 +253,8 @@ impl<'c> Search<'c> {
         Ok(())
     }
 
-    /// Updates `config` for the return of a call that is already placed or need not be. A read that is still legal is
-    /// recorded as the last placed call.
+    /// Updates `config` for the return of a call that is not owed. If the call is a read of the register's current
+    /// value, it is recorded as the last placed call.
     fn returned(&self, mut config: Config, id: CallId) -> Config {
         let call = &self.calls.calls[id];
         config.open.remove(call.slot);
@@ -278,7 +282,8 @@ impl<'c> Search<'c> {
                 next.owed.subtract(&self.now.pending_writes);
             }
         }
-        // A pending mismatch can be owed only if it expected the previous value, so changing the value satisfies it.
+        // A compare-and-set that reported a mismatch stays owed only while the register holds its expected value. Any
+        // change of the value therefore satisfies that call.
         let mismatches =
             self.now.pending.get(&Effect::Differs(config.state)).filter(|_| next.state != config.state);
         for read in self.now.pending.get(&Effect::Read(next.state)).into_iter().chain(mismatches).flatten() {
@@ -338,8 +343,8 @@ impl<'c> Search<'c> {
         prefixes.is_read_from(state, self.calls.calls[id].returned.unwrap_or_default())
     }
 
-    /// Selects the calls worth trying among `peers`, which have the same effect: the open call that returns first and,
-    /// if that call is not owed, also the first owed call.
+    /// Selects the calls worth trying among `peers`, which all have the same effect. These are the open call that
+    /// returns first and the owed call that returns first, which may be the same call.
     fn first_of(&self, config: &Config, peers: &[CallId]) -> impl Iterator<Item = CallId> {
         let slot = |id: &CallId| self.calls.calls[*id].slot;
         let first = peers.iter().copied().find(|id| config.open.contains(slot(id)));

@@ -1,4 +1,5 @@
-//! Bit sets of call slots. A set usually fits in a few machine words, because few calls are pending at once.
+//! Bit sets of pending calls. Each pending call has a bit position, called its *slot*. A set usually fits in a few
+//! machine words, because few calls are pending at once.
 
 use smallvec::{SmallVec, smallvec};
 
@@ -34,8 +35,8 @@ impl SlotSet {
         }
     }
 
-    /// Whether this set equals `other`, except that it may have extra members from `more`, and may lack members from
-    /// `less`.
+    /// Whether this set differs from `other` only in permitted ways: each extra member must be in `more`, and each
+    /// missing member must be in `less`.
     pub fn is_as_good_as(&self, other: &SlotSet, more: &SlotSet, less: &SlotSet) -> bool {
         let words = self.0.iter().zip(&other.0).zip(more.0.iter().zip(&less.0));
         words.into_iter().all(|((mine, theirs), (more, less))| {

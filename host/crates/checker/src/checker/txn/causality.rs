@@ -1,10 +1,11 @@
 //! Checks causal consistency, which Elle does not check: a transaction must see every write in its causal past.
 //!
-//! The causal order is the transitive closure of reads-from and, optionally, of session order. A read of a list must
-//! contain every append in the reader's past. A read of a register must return the latest write in that past, so all
-//! other writers in that past must precede the writer that was read. The history is causally consistent if these write
-//! orders and the causal order form no cycle (Biswas and Enea, "On the Complexity of Checking Transactional
-//! Consistency").
+//! Transaction A causally precedes B if B read a write of A or, optionally, if A ran before B in the same process
+//! (session order). The relation is transitive, and the transactions that precede a reader are its *causal past*. A
+//! read of a list must contain every append in that past. A read of a register must return the latest write in that
+//! past, so all other writers in that past must precede the writer whose value was read. The history is causally
+//! consistent if these write orders and the causal order form no cycle (Biswas and Enea, "On the Complexity of Checking
+//! Transactional Consistency").
 //!
 //! Vector clocks would need one entry per session, and a history can have as many sessions as transactions. The check
 //! instead splits the transactions into blocks. For one block at a time, it stores each transaction's causal past as a
@@ -69,7 +70,7 @@ pub(super) fn check(
     let cycles = Graph::of_pairs(causality.nodes.len(), &edges).components();
     let Some(cycle) = cycles.first() else { return Ok(None) };
     let is_member = |number: u32| cycle.binary_search(&number).is_ok();
-    // Causal edges only lead forwards in the topological order, so a cycle between register writes must contain an
+    // Causal edges always lead forwards in the topological order, so a cycle between register writes must contain an
     // overwrite edge that leads backwards.
     let closes_cycle = |miss: &&Miss| {
         let is_earlier = |source| sweep.position(source) < sweep.position(miss.writer);
@@ -81,7 +82,8 @@ pub(super) fn check(
     }))
 }
 
-/// A read that does not return a write in the reader's causal past. Transactions are identified by their numbers.
+/// A missed write: `writer` wrote `key` and is in the causal past of `reader`, but `reader` did not return that write.
+/// Transactions are identified by their numbers.
 #[derive(Clone, Copy)]
 struct Miss {
     reader: u32,
@@ -189,17 +191,19 @@ struct BlockWrites {
 /// Compares each read with its causal past. A position is an index into a topological order.
 struct Sweep<'c, 't, 'h> {
     causality: &'c Causality<'t, 'h>,
-    /// `positions` maps each transaction to its position, and `order` is the inverse.
+    /// The position of each transaction.
     positions: Vec<u32>,
+    /// The transaction at each position.
     order: Vec<u32>,
     /// For each key, the position just after the last transaction that reads it.
     read_until: Vec<usize>,
     /// The positions of the current block.
     block: Range<usize>,
-    /// For each position from the block's start onwards, the block's transactions that are in the causal past of the
-    /// transaction at that position, including itself.
+    /// One mask per position, from the block's start onwards. The mask for transaction T holds the block's transactions
+    /// that are in T's causal past, and T itself if T is in the block.
     pasts: Vec<Mask>,
-    /// The missed register writes. Each is legal only if its `source` overwrote the write of its `writer`.
+    /// The register writes that reads missed. A miss is legal only if `Miss::source` overwrote the value that
+    /// `Miss::writer` wrote.
     overwrites: Vec<Miss>,
     steps: usize,
 }
@@ -252,8 +256,8 @@ impl<'c, 't, 'h> Sweep<'c, 't, 'h> {
         by_key
     }
 
-    /// Checks all reads against the writes of the transactions in `block`. Fails if a read misses a write and no
-    /// overwrite can explain that.
+    /// Checks all reads against the writes of the transactions in `block`. Fails if a read misses a write that cannot
+    /// have been overwritten.
     fn visit_block(&mut self, block: Range<usize>) -> Result<(), Miss> {
         self.block = block;
         self.pasts.clear();

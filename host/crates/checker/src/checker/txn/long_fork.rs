@@ -1,6 +1,7 @@
 //! Jepsen's `long-fork` checker: all readers must agree on the order in which writes became visible. Every key is
-//! written once, and keys are read in groups. Of any two reads of a group, one must therefore include every write that
-//! the other saw. Snapshot isolation guarantees this, but parallel snapshot isolation does not.
+//! written once, and keys are read in groups. If two transactions read the same group, one of them must therefore see
+//! every write that the other saw. Two reads that break this rule form a *fork*. Snapshot isolation prevents forks, but
+//! parallel snapshot isolation does not.
 //!
 //! The general cycle search also finds long forks, but reports at most one per group, and only if no more severe
 //! anomaly hides it.
@@ -102,8 +103,8 @@ pub fn check(history: &History) -> LongForkResult {
     }
 }
 
-/// Finds forks between reads of different groups that share two keys: one read saw only the first key, and the other
-/// read saw only the second. Returns at most one fork per pair of keys.
+/// Finds forks between reads of different key groups. Both reads include the same two keys, but one read found a value
+/// only for the first key, and the other only for the second. Returns at most one fork per pair of keys.
 fn forks_between(groups: &BTreeMap<Vec<Key>, Vec<Read>>) -> Vec<(&Read, &Read)> {
     let mut groups_of: FxHashMap<Key, usize> = FxHashMap::default();
     groups.keys().flatten().for_each(|key| *groups_of.entry(*key).or_default() += 1);

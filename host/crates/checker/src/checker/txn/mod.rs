@@ -98,8 +98,7 @@ impl FromStr for Options {
     }
 }
 
-/// The result of checking a transactional history, in Elle's format (spec
-/// 13.5).
+/// The result of checking a transactional history, in Elle's format (spec 13.5).
 #[derive(Clone, Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct TxnResult {
@@ -149,7 +148,8 @@ impl Explain for TxnResult {
         let text = || {
             format!("anomalies found: {counts}; this rules out {} and every stronger model", not.join(", "))
         };
-        // A history can be invalid only because it proves nothing. No model is then ruled out, so there is no summary.
+        // A history can be invalid merely because no dependency could be inferred from it. No model is then ruled out,
+        // so there is no summary.
         (self.valid == Valid::False && !self.not.is_empty()).then(text)
     }
 
@@ -166,7 +166,8 @@ impl Explain for TxnResult {
 const FINDINGS_SHOWN: usize = 1000;
 
 impl TxnResult {
-    /// Adds the operations that could not be checked. Existing violations remain, but a valid verdict becomes unknown.
+    /// Records the operations that could not be checked. Existing violations remain, but a valid verdict becomes
+    /// unknown.
     fn beside(mut self, obstacles: Vec<Unjudgeable>, history: &History) -> TxnResult {
         if obstacles.is_empty() {
             return self;
@@ -278,8 +279,8 @@ impl Anomalies {
         self.found.keys().copied().collect()
     }
 
-    /// Warns about transactions that contradict themselves, if the requested models permit that. Elle reports nothing
-    /// in this case.
+    /// Warns about transactions whose reads contradict their own earlier reads or writes, if the requested models
+    /// permit such transactions. Elle reports nothing in this case.
     fn permitted_contradictions(&self, forbidden: AnomalySet, history: &History) -> Vec<Finding> {
         let permitted =
             [Anomaly::Internal, Anomaly::FutureRead].into_iter().filter(|kind| !forbidden.contains(*kind));
@@ -295,8 +296,9 @@ impl Anomalies {
         permitted.filter_map(warning).collect()
     }
 
-    /// Searches for cycles, after adding process or real-time order if a forbidden anomaly needs it. `is_linked` says
-    /// whether any data dependency was inferred, including the self-dependencies that the graph omits.
+    /// Searches for cycles. First adds process or real-time order, if that order is needed to detect a forbidden
+    /// anomaly. `is_linked` says whether any data dependency was inferred, including a transaction's dependency on
+    /// itself, which the graph omits.
     fn add_cycles(
         &mut self,
         mut dependencies: GraphBuilder,
@@ -341,7 +343,7 @@ impl Anomalies {
     }
 }
 
-/// Adds process or real-time order to the graph, if a forbidden class of cycle needs it.
+/// Adds process or real-time order to the graph, if that order is needed to detect a forbidden class of cycle.
 fn add_order(dependencies: &mut GraphBuilder, forbidden: AnomalySet) {
     if forbidden.intersects(Anomaly::cycles_of(Strength::Realtime)) {
         dependencies.add_realtime_order();

@@ -1,6 +1,5 @@
 //! Anomalies that the list and register checkers detect without a dependency graph: aborted reads, intermediate reads
-//! and lost updates (spec
-//! 13.3).
+//! and lost updates (spec 13.3).
 
 use rustc_hash::FxHashMap;
 
@@ -52,8 +51,8 @@ pub(super) fn aborted_reads(transactions: &Transactions) -> Cases {
     cases
 }
 
-/// Finds G1b: committed reads of a value that another transaction wrote and then overwrote. For a list, only the last
-/// element is checked.
+/// Finds G1b: committed reads of a value that another transaction wrote and then overwrote itself. For a list, only the
+/// last element is checked.
 pub(super) fn intermediate_reads(transactions: &Transactions) -> Cases {
     let mut intermediate = Places::none(transactions.version_count());
     for (number, transaction) in transactions.iter() {

@@ -14,8 +14,13 @@ use crate::checker::cycles::graph::Dependency;
 use crate::checker::cycles::scenario::{Line, history};
 use crate::checker::cycles::search::classify;
 
-/// A transaction to execute: its `(is_write, key)` steps, its reported outcome, whether it takes effect if that outcome
-/// is unknown, how long before its execution it begins, and how long after its execution it ends.
+/// A transaction to execute. The fields are:
+///
+/// - its `(is_write, key)` steps;
+/// - its reported outcome;
+/// - whether it takes effect if that outcome is unknown;
+/// - the time from its invocation to its execution;
+/// - the time from its execution to its completion.
 type Plan = (Vec<(bool, u64)>, &'static str, bool, u64, u64);
 
 fn plans() -> impl Strategy<Value = Vec<Plan>> {

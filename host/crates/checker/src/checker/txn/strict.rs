@@ -16,7 +16,7 @@ const MAX_STEPS: usize = 2_000_000_000;
 /// The step limit of the causal check when it only supplements Elle's cycle search.
 const MAX_SUPPLEMENTARY_STEPS: usize = 20_000_000;
 
-/// The models that forbid some anomalies that neither Elle nor this crate detects.
+/// The models that are only partly checked. Each forbids an anomaly that neither Elle nor this crate detects.
 const CHECKED_IN_PART: &[Model] = {
     use Model::*;
     &[
@@ -45,8 +45,8 @@ const BEYOND_ELLE: &[Model] = {
     &[MonotonicAtomicView, ReadAtomic, UpdateAtomic, CausalCerone, Causal]
 };
 
-/// The single-read anomalies that causal consistency forbids. The causal check assumes that the history has none of
-/// them.
+/// The anomalies that causal consistency forbids and that a single read reveals. The causal check assumes that the
+/// history has none of them.
 const WRONG_READS: &[Anomaly] = {
     use Anomaly::*;
     &[G1a, G1b, Internal, FutureRead, DuplicateElements, UnwrittenRead]
@@ -119,9 +119,10 @@ fn check_causality(transactions: &Transactions, options: &Options) -> Option<Fin
     }
 }
 
-/// Warns if the history is causally consistent only when session order is ignored. Elle's `causal-cerone` ignores
-/// sessions, because `serializable` implies it, but most definitions of causal consistency include them. Such a history
-/// therefore neither passes nor fails.
+/// Warns if the history is causally consistent only when session order is ignored. Elle's `causal-cerone` must ignore
+/// session order, because Elle treats it as weaker than `serializable`, which ignores session order too. Most
+/// definitions of causal consistency include session order, so the warning reports such a history as only partly
+/// checked.
 fn session_doubt(transactions: &Transactions) -> Option<Finding> {
     let violation = causality::check(transactions, Sessions::Ordered, MAX_STEPS).ok()??;
     let text = "the history is causally consistent only if the order within each process is ignored, as \

@@ -283,8 +283,8 @@ impl<'h> Transactions<'h> {
         Value::List(vec![name.into(), self.key_value(micro_op.key).clone(), value])
     }
 
-    /// Collects the versions that invocations tried to write. Also returns, for each key, the first repeated attempt to
-    /// write the same value, because a read of that value cannot be attributed to one write.
+    /// Collects the versions that invocations tried to write. Also returns, for each key, the first invocation that
+    /// tried to write a value for a second time. A read of that value cannot be attributed to one write.
     pub(super) fn attempts(&mut self) -> (Attempts, Vec<(Key, Unjudgeable)>) {
         let mut attempts = Places::none(self.versions.len());
         let mut repeated: Vec<(Key, Unjudgeable)> = Vec::new();
@@ -310,8 +310,7 @@ impl<'h> Transactions<'h> {
     }
 
     /// Warns about committed transactions whose result does not match the requested micro-operations. One finding
-    /// describes the first such transaction. The original checkers use the result without comparing it with the
-    /// request.
+    /// describes the first such transaction. Elle and Jepsen use the result without comparing it with the request.
     pub(super) fn altered(&self) -> Vec<Finding> {
         let mut altered = self.committed().filter_map(|(_, transaction)| {
             let done = &self.history.ops()[transaction.op];

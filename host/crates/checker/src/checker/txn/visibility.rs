@@ -1,11 +1,11 @@
 //! Checks atomic visibility, which Elle does not check: a transaction that sees one write of another transaction must
 //! see all of its writes.
 //!
-//! Suppose that a reader has seen transaction T, and T wrote key y. The reader's value of y must then come from T or
-//! from a later writer, which orders the two writers. The history is read atomic if no such read returns the initial
-//! state, and if these orders form no cycle with the other write and read dependencies (Biswas and Enea, "On the
-//! Complexity of Checking Transactional Consistency", 2019). Monotonic atomic view applies this rule only to the reads
-//! that follow the read that saw T.
+//! Suppose that a reader has seen a write of transaction T, and T also wrote key y. The reader's value of y must then
+//! come from T or from a later writer, so T must precede any other writer of that value. The history is read atomic if
+//! no such read of y returns the initial state, and if these orders form no cycle with the other write and read
+//! dependencies (Biswas and Enea, "On the Complexity of Checking Transactional Consistency", 2019). Monotonic atomic
+//! view is weaker: it constrains a read of y only if the reader saw T in an earlier read.
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
@@ -27,8 +27,9 @@ struct Read {
     writer: Option<u32>,
 }
 
-/// An atomic visibility constraint. Transaction `reader` saw a write of transaction `seen` in the key `witness`, and
-/// `read` is its read of a key that `seen` also wrote.
+/// An atomic visibility constraint. Transaction `reader` read the key `witness` and saw a write of transaction `seen`.
+/// `read` is a read by `reader` of a key that `seen` also wrote, so it must not return a value older than that of
+/// `seen`.
 struct Constraint {
     reader: usize,
     seen: u32,
@@ -125,8 +126,8 @@ pub(super) fn keys_with_null_writes(transactions: &Transactions) -> FxHashSet<Ke
     versions.filter(is_null).map(|version| transactions.key_of_version(version)).collect()
 }
 
-/// A transaction's external reads that return the initial state or have a known writer. Also adds to `edges` the order
-/// of writers that each list reveals.
+/// A transaction's reads of keys that it has not written yet. A read is included only if it returns the initial state
+/// or has a known writer. Also adds to `edges` the order of writers that each list reveals.
 fn external_reads(
     transactions: &Transactions,
     reader: usize,

@@ -50,8 +50,8 @@ impl<'h> GraphBuilder<'h> {
         let (both, only_from) = split(from, to);
         let (_, only_to) = split(to, &both);
         let others = self.add_passage(&only_to);
-        // An operation in both sets must not reach itself. Two chains link it to the shared operations before it and
-        // after it.
+        // An operation that is in both `from` and `to` must not get a path to itself. One chain of auxiliary nodes
+        // links it to the earlier operations that are in both lists, and a second chain links it to the later ones.
         let upward = self.add_chain(both.iter().copied());
         let downward = self.add_chain(both.iter().rev().copied());
         for (place, &op) in both.iter().enumerate() {
@@ -109,11 +109,11 @@ impl<'h> GraphBuilder<'h> {
         }
     }
 
-    /// Adds real-time order: an `ok` operation precedes every operation that was invoked after it ended and that has a
+    /// Adds real-time order: an `ok` operation A precedes an operation B if B was invoked after A ended and B has a
     /// completion of any type. A crashed operation may still take effect at any time, so it precedes nothing.
     ///
     /// To keep the graph small, completions link to an auxiliary node that represents a point in time. That node links
-    /// to the next such node, and to the operations that were invoked between the two.
+    /// to the node for the next point in time, and to the operations that were invoked between the two points.
     pub fn add_realtime_order(&mut self) {
         self.add_realtime_order_of(|_| true);
     }
@@ -153,8 +153,8 @@ impl<'h> GraphBuilder<'h> {
         moment
     }
 
-    /// Builds the graph and searches it for cycles. If the history is a view of a part, the graph has nodes only for
-    /// that part's operations.
+    /// Builds the graph and searches it for cycles. If the history is a view that selects some operations of a larger
+    /// history, only the selected operations get nodes.
     pub(crate) fn find_cycles(mut self, naming: Naming) -> Found {
         let Some(part) = self.history.part() else { return find_cycles(&self.build(), naming) };
         let others = self.history.len() - part.len();
@@ -179,6 +179,6 @@ impl<'h> GraphBuilder<'h> {
     }
 }
 
-/// [`GraphBuilder::add_all`] adds direct edges up to this number per operation, and uses auxiliary nodes beyond it. By
-/// default, Maelstrom writes each key 16 times.
+/// The maximum average number of direct edges per operation that [`GraphBuilder::add_all`] adds. If more are needed, it
+/// uses auxiliary nodes instead. By default, Maelstrom writes each key 16 times.
 const PAIRS_PER_OPERATION: usize = 16;

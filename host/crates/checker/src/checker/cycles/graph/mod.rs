@@ -233,9 +233,10 @@ impl Graph {
         Graph { starts, edges, op_count }
     }
 
-    /// Builds a graph with two states per node. Its walks correspond exactly to the walks in this graph that use
-    /// `others` and anti-dependencies, but never two anti-dependencies in a row. State `2n` means that node `n` was
-    /// reached by an edge in `others`, and state `2n + 1` that it was reached by an anti-dependency.
+    /// Builds a graph with two nodes, called states, for each node of this graph. State `2n` means that node `n` was
+    /// reached by an edge in `others`, and state `2n + 1` means that it was reached by an anti-dependency. The walks in
+    /// the new graph correspond exactly to the walks in this graph that use `others` and anti-dependencies, but never
+    /// two anti-dependencies in a row.
     pub(super) fn without_adjacent_rw(&self, others: Relations) -> Graph {
         let mut starts = Vec::with_capacity(2 * self.node_count() + 1);
         let mut edges = Vec::new();

@@ -1,10 +1,11 @@
-//! Finds and classifies the cycles in a dependency graph (spec
-//! 13.3; Adya's thesis; the Elle paper). The search reports at most one cycle per class and strongly connected
-//! component. It tries the most severe classes first, and skips a class that an earlier result implies.
+//! Finds and classifies the cycles in a dependency graph (spec 13.3; Adya's thesis; the Elle paper). The search reports
+//! at most one cycle per class and strongly connected component. It tries the most severe classes first, and skips a
+//! class that an earlier result implies.
 //!
-//! Before the search, [`existence`] determines in linear time which models are violated, so the search budget limits
-//! only which specific cycles are reported. The exceptions are consistent-view and repeatable-read, which have no
-//! existence test. An unfinished search may leave those two undecided, and then reports `cycle-search-timeout`.
+//! Before the search, [`existence`] determines in linear time which models are violated. The search budget therefore
+//! affects which specific cycles are reported, but not which models are ruled out. The exceptions are consistent-view
+//! and repeatable-read, which [`existence`] does not test. An unfinished search may leave those two models undecided,
+//! and then reports `cycle-search-timeout`.
 //!
 //! The order of the classes makes this search complete, unlike Elle's. For example, G1c-process is searched only if
 //! neither G1c nor G0-process was found. *Any* cycle of ww, wr and process edges in the component must then have both a
@@ -100,8 +101,8 @@ impl Component<'_> {
         self.shortest_cycle((closing, &candidates), others, budget)
     }
 
-    /// Finds the shortest cycle that starts with a candidate edge, which has the type `closing`, and continues along
-    /// edges with types in `others`.
+    /// Finds the shortest cycle that starts with one of the candidate edges. The first edge has the type `closing`, and
+    /// the remaining edges have types in `others`.
     fn shortest_cycle(
         &mut self,
         (closing, candidates): (Dependency, &[(u32, u32)]),

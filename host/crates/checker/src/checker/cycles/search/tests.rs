@@ -105,8 +105,8 @@ fn a_search_without_steps_left_is_cut_short() {
 
 type Edges = BTreeSet<(usize, usize, Dependency)>;
 
-/// The classes of all simple cycles, found by brute force. An edge counts as its highest-priority data dependency, or
-/// as any of its ordering types.
+/// The classes of all simple cycles, found by brute force. An edge with several types is tried as its highest-priority
+/// data dependency, and also as a process or real-time edge if it has that type.
 fn classes_by_enumeration(edges: &Edges) -> AnomalySet {
     let is_first = |(from, to, dependency): &(usize, usize, Dependency)| {
         let earlier = edges.range((*from, *to, Ww)..(*from, *to, *dependency));

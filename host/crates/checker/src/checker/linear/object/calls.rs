@@ -102,8 +102,8 @@ impl Builder {
     }
 
     fn finish(mut self, history: &History, freshness: Freshness) -> Calls {
-        // Each call starts at a (history index, flag) pair. Backdated reads get `false`, so that they sort before the
-        // real event at that index.
+        // Each call's start is a pair of a history index and a flag. The flag is `false` for a read whose start was
+        // moved earlier, so that the read sorts before the real event at that index.
         let begins: Vec<(usize, bool)> = match freshness {
             Freshness::Fresh => self.calls.iter().map(|call| (call.invoked, true)).collect(),
             Freshness::Stale(lag_ns) => {
@@ -123,8 +123,9 @@ impl Builder {
         Calls { calls: self.calls, events, slots, asked: self.asked, has_sessions }
     }
 
-    /// Computes the calls' start positions for `Freshness::BySession`. A read is backdated to its process's last write,
-    /// or to the start of the history, but must still be linearized after its process's previous call.
+    /// Computes the calls' start positions for `Freshness::BySession`. A read counts as starting at its process's last
+    /// write, or at the start of the history if there is no such write. The read must still be linearized after its
+    /// process's previous call.
     fn sessions(&mut self, history: &History) -> Vec<(usize, bool)> {
         let mut sessions: HashMap<Process, (usize, Option<CallId>)> = HashMap::new();
         let mut begins = Vec::with_capacity(self.calls.len());
@@ -159,8 +160,8 @@ impl Builder {
     }
 }
 
-/// The history index at which a call counts as starting. A read is backdated by `lag_ns`, and any other call starts at
-/// its invocation.
+/// The history index at which a call counts as starting. A read counts as starting `lag_ns` before its invocation. Any
+/// other call starts at its invocation.
 fn earlier(history: &History, call: &Call, lag_ns: u64) -> usize {
     if !call.is_read {
         return call.invoked;

@@ -58,7 +58,7 @@ impl<'m> Memory<'m> {
         transitions.unwrap_or_default().into_iter().map(|transition| transition.outcome).collect()
     }
 
-    /// Converts a state to a value for display: its content if it is JSON, and otherwise its length.
+    /// Converts a state to a value for display: the state's content if the state is JSON, and otherwise its length.
     pub fn shown(&self, state: StateId) -> Value {
         let bytes = &self.states[state as usize];
         let text = std::str::from_utf8(bytes).ok();

@@ -70,12 +70,14 @@ pub(super) struct Search<'c, 'm> {
     spent: u64,
     /// The pending calls, sorted by return time. Calls that never return come last.
     pending: Vec<CallId>,
-    /// `reads` holds the slots of pending reads, and `optional` the slots of pending calls with unknown outcomes.
+    /// The pending reads, as a bit set indexed by `Call::slot`.
     reads: SlotSet,
+    /// The pending calls with unknown outcomes, as a bit set indexed by `Call::slot`.
     optional: SlotSet,
 }
 
-/// A set of configurations in which none dominates another.
+/// A set of configurations without redundant members. A configuration is redundant, or *dominated*, if another one
+/// allows every continuation that it allows.
 #[derive(Default)]
 struct Frontier {
     by_state: FxHashMap<StateId, Vec<Config>>,
@@ -171,8 +173,8 @@ impl<'c, 'm> Search<'c, 'm> {
 
     /// Places every pending read that is legal in the configuration's current state.
     fn place_reads(&mut self, config: &mut Config) -> Result<(), Stop> {
-        // One pass suffices: `pending` is sorted by return time, so each process's reads are visited in their own
-        // order.
+        // One pass suffices: `pending` is sorted by return time, so each process's reads are visited in the order in
+        // which the process issued them.
         for place in 0..self.pending.len() {
             let call = &self.calls.calls[self.pending[place]];
             if !call.is_read || config.done.contains(call.slot) || !self.may_follow(config, call.after) {
@@ -203,8 +205,8 @@ impl<'c, 'm> Search<'c, 'm> {
         let mut candidates: Vec<CallId> = Vec::new();
         for id in &self.pending {
             let call = &self.calls.calls[*id];
-            // With sessions, identical completed calls are not interchangeable, because each process's reads wait for
-            // its own call.
+            // Under `Freshness::BySession`, identical completed calls are not interchangeable, because a process's
+            // reads must follow the call that the same process made.
             let is_alike = !self.calls.has_sessions || call.returned.is_none();
             let is_same = |other: &CallId| is_alike && self.calls.calls[*other].asked == call.asked;
             if !call.is_read && !config.done.contains(call.slot) && !candidates.iter().any(is_same) {

@@ -14,9 +14,9 @@ use crate::history::{Kind, Op, Process};
 /// outcome.
 type Decision = (u64, u8, u8, u8, u8);
 
-/// Simulates a few workers on a register that is usually correct. An operation takes effect atomically at a later step
-/// of its worker. Some results are wrong, and some outcomes are unknown. If `distinct` is set, no value is written
-/// twice.
+/// Simulates a few workers on a register that is usually correct. A worker invokes an operation in one step, and the
+/// operation takes effect atomically in a later step of that worker. Some results are wrong, and some outcomes are
+/// unknown. If `distinct` is set, no value is written twice.
 fn simulated(decisions: &[Decision], distinct: bool) -> History {
     let mut lines = Vec::new();
     let mut state = "null".to_owned();

@@ -194,8 +194,8 @@ impl<'h> Appends<'_, 'h> {
         })
     }
 
-    /// Finds the micro-operation in transaction `to` that causes this dependency on `from`. Returns the state that it
-    /// read or appended to, the version that it appended (if any), and its index.
+    /// Finds the micro-operation in transaction `to` that causes this dependency on `from`. Returns the list state that
+    /// the micro-operation read or appended to, the appended version (if any), and the micro-operation's index.
     fn find_step(
         &self,
         from: usize,

@@ -106,8 +106,9 @@ fn a_history_is_valid_exactly_under_the_models_that_permit_what_it_shows() {
     }
 }
 
-/// Returns the anomalies of two variants of a history. `make` takes the process of one transaction: first the shared
-/// process 0, checked with session order, and then a separate process, checked with real-time order.
+/// Returns the anomalies of two variants of a history. `make` builds the history, given the process that runs one of
+/// its transactions. The first variant uses the shared process 0 and is checked with session order. The second uses a
+/// separate process and is checked with real-time order.
 fn session_or_realtime(make: impl Fn(u64) -> Vec<Line<'static>>) -> (String, String) {
     let (session, apart) = (make(0), make(9));
     assert_eq!(List.found(&session, "serializable"), "", "no data dependency may be cyclic");

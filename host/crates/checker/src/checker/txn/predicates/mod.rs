@@ -91,8 +91,8 @@ impl<'h> Steps<'h> {
         }
     }
 
-    /// Adds the dependencies of one micro-operation of a committed transaction, if it is a read. Appends a case to
-    /// `missed` for each key that a predicate read omits although all of the key's versions match.
+    /// Adds the dependencies of one micro-operation of a committed transaction, if the micro-operation is a read. If a
+    /// predicate read omits a key although every version of that key matches the predicate, appends a case to `missed`.
     fn add_reads(
         &mut self,
         universe: &Universe<'h>,
@@ -140,9 +140,9 @@ impl<'h> Steps<'h> {
         Ok(())
     }
 
-    /// Adds the dependencies of a read that observed `version`. The read follows the writer of that version, and
-    /// precedes the writer of the next version. A predicate read instead precedes each later write that changes whether
-    /// the key matches.
+    /// Adds the dependencies of a read that observed `version`. The read follows the writer of that version. An
+    /// ordinary read precedes the writer of the next version. A predicate read precedes each later write that changes
+    /// whether the key matches the predicate.
     fn add_read(&mut self, key: &Key, version: Version, read: &Read) {
         let step = |writer: universe::Writer, next: Option<Version>| {
             let (a_mop_index, b_mop_index) = match next {

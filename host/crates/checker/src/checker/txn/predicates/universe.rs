@@ -73,8 +73,8 @@ pub(super) struct Universe<'h> {
 
 impl<'h> Universe<'h> {
     /// Collects the writes of the operations that may have taken effect. A key that was changed twice has no known
-    /// version order, so its versions are dropped. Such keys and malformed operations are returned as obstacles to a
-    /// complete check.
+    /// version order, so its versions are dropped. Also returns an error for each such key and for each malformed
+    /// operation, because they prevent a complete check.
     pub fn of(history: &'h History) -> (Universe<'h>, Vec<Unjudgeable>) {
         let (mut universe, mut obstacles) = (Universe::default(), Vec::new());
         for op in history.client_ops().filter(|op| is_possible(history, op)) {

@@ -1,7 +1,6 @@
-//! Checks transactions that write and read registers (spec
-//! 9.10,
-//! 13.4). A read returns only one version, so it reveals little about the version order. The initial state always comes
-//! first, and any further order is inferred from the [assumptions](super::Assumptions).
+//! Checks transactions that write and read registers (spec 9.10, 13.4). A read returns only one version, so it reveals
+//! little about the version order. The initial state always comes first, and any further order is inferred from the
+//! [assumptions](super::Assumptions).
 
 mod stale;
 mod versions;
@@ -83,8 +82,8 @@ fn as_maelstrom_reads_it(mut result: TxnResult, history: &History) -> TxnResult 
     result
 }
 
-/// Finds the keys with a value that several committed transactions wrote and that some transaction read. Such a read
-/// cannot be attributed to one write.
+/// Finds the ambiguous keys. A key is ambiguous if several committed transactions wrote the same value to it, and some
+/// transaction read that value. Such a read cannot be attributed to one write.
 fn ambiguous_keys(
     transactions: &Transactions,
     externals: &Externals,
@@ -108,7 +107,7 @@ fn ambiguous_keys(
     keys
 }
 
-/// The maximum number of warnings about unwritten reads, and of warnings about future reads.
+/// The maximum number of warnings that `unwritten_reads` returns. The same limit applies separately to `future_reads`.
 const UNWRITTEN_TOLD: usize = 8;
 
 /// Warns about committed reads of values that no transaction even tried to write. Only the first read of each value is
@@ -149,8 +148,8 @@ pub(super) fn unwritten_reads(transactions: &Transactions, attempts: &Attempts) 
     warnings
 }
 
-/// Warns about committed transactions that read a value before writing it, when no other transaction wrote that value.
-/// Elle accepts such reads.
+/// Warns about each committed transaction that read a value before it wrote that value itself, when no other
+/// transaction wrote the value. Elle accepts such reads.
 fn future_reads(transactions: &Transactions) -> Vec<Finding> {
     let writes = |version| move |micro_op: &MicroOp| micro_op.action == Action::Write(version);
     let is_written_by_others = |version, op| {

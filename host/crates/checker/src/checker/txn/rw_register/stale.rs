@@ -1,6 +1,6 @@
-//! Detects stale reads that the dependency graph misses. Blind writes have no known order unless keys are assumed to be
-//! linearizable. Elle therefore accepts a read of an overwritten value even under strict serializability, although that
-//! model implies linearizable keys.
+//! Detects stale reads that the dependency graph misses. Writes that do not first read their key have no known order,
+//! unless keys are assumed to be linearizable. Elle therefore accepts a read of an overwritten value even under strict
+//! serializability, although that model implies linearizable keys.
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
@@ -20,7 +20,7 @@ pub(super) fn warning(
 ) -> Option<Finding> {
     let count = transactions.version_count();
     let mut successions = in_real_time(transactions, externals);
-    // Ignore the initial state, because the dependency graph already finds stale reads of it.
+    // Ignore the initial state, because the cycle search already finds stale reads of the initial state.
     successions.retain(|step| {
         step.before != step.after
             && (step.before.max(step.after) as usize) < count

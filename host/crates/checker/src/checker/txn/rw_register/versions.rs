@@ -136,7 +136,7 @@ pub(super) struct VersionGraph {
     after: FxHashMap<Version, Vec<Version>>,
 }
 
-/// A version number or, for values from `version_count` upwards, the initial state of a key.
+/// A state of a key. A number below `version_count` is a version. `version_count + k` is the initial state of key `k`.
 type State = u32;
 
 /// An assumption from which version order can be inferred. The variants are in the order in which Elle applies them.
@@ -291,13 +291,14 @@ fn along_processes(transactions: &Transactions, externals: &Externals) -> Vec<(S
     order
 }
 
-/// Two states of a key in real-time order: a transaction that left the key in state `before` ended before a transaction
-/// that read or wrote `after` began.
+/// Two states of a key in real-time order. One transaction left the key in state `before` and ended. Another
+/// transaction began later, and its first access to the key read or wrote `after`.
 pub(super) struct Succession {
     pub before: State,
     pub after: State,
-    /// `earlier_op` and `later_op` are the completion indices of the two transactions.
+    /// The completion index of the transaction that left the key in state `before`.
     pub earlier_op: usize,
+    /// The completion index of the transaction that read or wrote `after`.
     pub later_op: usize,
 }
 
@@ -307,9 +308,10 @@ pub(super) fn in_real_time(transactions: &Transactions, externals: &Externals) -
     let mut order = Vec::new();
     // Pairs of a completion index and the state in which that transaction left the key.
     type Ended = Vec<(usize, State)>;
-    // `ended` holds, for each key, the completed transactions that have no completed successor yet. `open` holds each
-    // open transaction's accesses and their predecessors, keyed by its completion index.
+    // For each key, the committed transactions that no committed transaction on that key follows yet.
     let mut ended: FxHashMap<Key, Ended> = FxHashMap::default();
+    // For each transaction in progress, its key accesses and the transactions that precede each access. The map's key
+    // is the transaction's completion index.
     let mut open: FxHashMap<usize, Vec<(Touch, Ended)>> = FxHashMap::default();
     for op in transactions.history.client_ops() {
         if let Some(completion) = transactions.history.completion_of(op.index) {

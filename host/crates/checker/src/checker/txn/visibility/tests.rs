@@ -124,8 +124,8 @@ fn transactions() -> impl Strategy<Value = Vec<Vec<Step>>> {
     })
 }
 
-/// Whether `order` can be extended to a total order in which each writer precedes its readers, and no transaction reads
-/// a value older than a write of a transaction that it has seen.
+/// Whether `order` can be extended to a total order that satisfies two rules. Each writer must precede its readers. A
+/// transaction that has seen transaction T must not read a value older than T's write of the same key.
 fn has_order(transactions: &[Vec<Step>], order: &mut Vec<usize>, is_read_atomic: bool) -> bool {
     if order.len() < transactions.len() {
         return (0..transactions.len()).any(|next| {
