@@ -71,7 +71,7 @@ fn a_quiet_run_has_exactly_one_fault_and_each_kind_occurs() {
         matches!(test.variation.plot, Some(Plot::SingleMessage { delay_ms: ..20_000 })) && is_constant
     };
     let mut kinds = BTreeSet::new();
-    for run in [runs("broadcast", "broadcast", 16, is_quiet), runs("kafka", "kafka-lin-kv", 8, is_quiet)]
+    for run in [runs("broadcast", "broadcast", 16, is_quiet), runs("g-counter", "g-counter", 16, is_quiet)]
         .iter()
         .flatten()
     {
@@ -122,6 +122,25 @@ fn an_impatient_client_gives_up_at_its_timeout_and_the_node_is_not_blamed() {
     let ends: Vec<_> = history.iter().filter(|op| op["f"] == "add" && op["type"] != "invoke").collect();
     assert_eq!(Vec::from_iter(ends.iter().map(|op| op["type"].as_str().unwrap())), ["info", "info", "ok"]);
     assert_eq!(ends[0]["time"], 1_550_000_000);
+}
+
+#[test]
+fn a_lost_value_that_was_sent_twice_is_said_to_be_repeated() {
+    let folder = tempfile::tempdir().unwrap();
+    for second in [7, 8] {
+        let add = |at: f64, value: u32| json!({"at": at, "node": "n1", "f": "add", "value": value});
+        let wipe = json!({"at": 3, "until": 4, "fault": "wipe", "nodes": ["n1"]});
+        let scenario = json!({
+            "test": "-w g-set --plugin g-set --nodes n1 --time-limit 5",
+            "schedule": [add(1.0, 7), add(2.0, second), wipe],
+        });
+        let file = folder.path().join("repeated.json");
+        std::fs::write(&file, scenario.to_string()).unwrap();
+        let results = test_with(&["--schedule", file.to_str().unwrap(), "--no-report"]).results();
+        let finding = results["violations"][0].to_string();
+        assert!(finding.contains("lost-element"), "{finding}");
+        assert_eq!(finding.contains("clients sent `add 7` more than once"), second == 7, "{finding}");
+    }
 }
 
 #[test]

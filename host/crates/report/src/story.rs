@@ -365,7 +365,19 @@ fn describe_fault(fault: &Span) -> Option<String> {
 fn effects(effect: &str) -> Option<Vec<(String, String)>> {
     let effect = Value::from_json(effect).ok()?;
     let text = |value: &Value| value.as_str().map(str::to_owned);
-    effect.as_map()?.iter().map(|(node, effect)| text(node).zip(text(effect))).collect()
+    let describe = |effect: &Value| text(effect).or_else(|| describe_clock(effect));
+    effect.as_map()?.iter().map(|(node, effect)| text(node).zip(describe(effect))).collect()
+}
+
+/// Describes a clock's error, given a record such as `{"offset-ms": -4, "gain-ppm": 0}`.
+fn describe_clock(effect: &Value) -> Option<String> {
+    let (offset_ms, gain_ppm) = (effect.get("offset-ms")?.as_i64()?, effect.get("gain-ppm")?.as_i64()?);
+    let offset = format!("{} ms {}", offset_ms.abs(), if offset_ms < 0 { "behind" } else { "ahead" });
+    let rate = if gain_ppm < 0 { "slow" } else { "fast" };
+    Some(match gain_ppm {
+        0 => offset,
+        _ => format!("{offset} and runs {}% {rate}", gain_ppm.abs() as f64 / 1e4),
+    })
 }
 
 /// Describes the links that a partition blocks, given a record such as `["isolated", {"n1": ["n2"]}]`.

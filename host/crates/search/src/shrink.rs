@@ -46,6 +46,10 @@ const SPARE_EVENTS: u64 = 10_000;
 /// The recovery time while a liveness failure is shrunk, since each attempt has to wait it out.
 const SHORT_RECOVERY_NS: u64 = 20_000_000_000;
 
+/// A shrunk run with a longer load keeps its liveness check. A correct back-off may then outlast the pause before
+/// the final reads, so the scenario would fail even after a fix.
+const LONG_LOAD_NS: u64 = 10_000_000_000;
+
 /// A replayable run: a test and its schedule.
 #[derive(Clone, Debug)]
 pub struct Candidate {
@@ -265,7 +269,7 @@ impl<'a> Shrinker<'a> {
         // Only the liveness check shows whether the smaller run still loses a value, or merely delays one.
         self.best.test.liveness.scope = scope;
         if self.is_shown_by_best() {
-            self.best.test.liveness.scope = None;
+            self.best.test.liveness.scope.take_if(|_| self.best.test.time_limit_ns <= LONG_LOAD_NS);
             return is_minimal;
         }
         (self.best, self.numbering) = (first.clone(), Numbering::default());
@@ -293,6 +297,7 @@ impl<'a> Shrinker<'a> {
             }
             self.simplify();
             self.shorten();
+            while self.take_first(self.best.with_shorter_pause()).is_some() {}
             self.round_times();
             let is_stuck = self.best.is(&before)
                 && !self.try_variants()

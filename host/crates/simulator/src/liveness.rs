@@ -116,10 +116,10 @@ pub(crate) fn lateness(run: &Run) -> Option<Finding> {
     Some(Finding { which: Some("convergence".to_owned()), ..Finding::at(Anomaly::Late, &first, text) })
 }
 
-/// The note that the liveness check gave up early, because the nodes' traffic kept growing.
+/// The note that the liveness check gave up early, because unanswered calls kept multiplying.
 pub(crate) fn pile_up(run: &Run) -> Option<String> {
     Some(format!(
-        "the nodes sent more and more messages without any load, as when unanswered calls are repeated for ever; \
+        "the nodes made more and more calls that got no reply, as when each one is repeated for ever; \
          the liveness check therefore waited only {} s",
         run.observed().pile_up_ns? / 1_000_000_000
     ))

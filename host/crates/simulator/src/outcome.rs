@@ -71,7 +71,8 @@ pub(crate) struct Observations {
     pub outside_requests: Vec<OutsideRequest>,
     /// The types of message that the run's only fault could hit, and the one that it did.
     pub single_message: Option<crate::single_message::Coverage>,
-    /// How long a stage of the liveness check had waited when it gave up because traffic kept growing.
+    /// How long a stage of the liveness check had waited when it gave up because unanswered calls kept
+    /// multiplying.
     pub pile_up_ns: Option<u64>,
 }
 

@@ -23,7 +23,7 @@ impl RunModel {
         self >= RunModel::Fourth
     }
 
-    /// Whether the liveness check stops waiting for nodes whose traffic keeps growing.
+    /// Whether the liveness check stops waiting for nodes whose unanswered calls keep multiplying.
     pub(crate) fn detects_pile_ups(self) -> bool {
         self >= RunModel::Fourth
     }

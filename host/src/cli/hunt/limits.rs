@@ -35,7 +35,7 @@ pub(super) fn describe(reach: &Reach) -> Vec<String> {
 pub(super) fn length(time_ms: u64) -> String {
     match time_ms {
         ..2_000 => format!("{time_ms} ms"),
-        ..20_000 => format!("{:.1} s", time_ms as f64 / 1e3),
+        2_000..20_000 => format!("{:.1} s", time_ms as f64 / 1e3),
         _ => format!("{} s", time_ms / 1_000),
     }
 }

@@ -131,6 +131,33 @@ fn the_liveness_check_does_not_wait_for_retries_that_pile_up() {
         assert!(hunt["events"].as_u64().unwrap() < 200_000, "{hunt}");
         let replay = project.run("test --schedule store/latest --no-report");
         assert!(replay.contains("the liveness check therefore waited only 32 s"), "{replay}");
+
+        let correct = Project::new("rising-pings", "g-set", false);
+        let flags =
+            "--nodes n1,n2,n3 --time-limit 2 --seed 1 --start-timers --liveness --strict=answers --no-report";
+        let verdict = correct.run(&format!("test -w g-set --plugin . {flags}"));
+        assert!(verdict.starts_with("g-set on 3 nodes: valid") && verdict.contains("were late"), "{verdict}");
+    });
+}
+
+#[test]
+#[ignore = "suite: js-hunts"]
+fn a_shrunk_outage_is_barely_long_enough_and_passes_after_the_fix() {
+    with_language("js", |_| {
+        let project = Project::new("eight-attempts", "g-set", true);
+        let seed = &project.hunt("--runs 300")["findings"][0]["seed"];
+        project.run(&format!(
+            "hunt -w g-set --plugin . --seed {seed} --runs 1 --for 1h --no-report --corpus corpus"
+        ));
+        let scenario = project.directory.join("corpus/lost-element.json");
+        let text = fs::read_to_string(&scenario).unwrap();
+        let seconds =
+            text.split("--time-limit ").nth(1).and_then(|rest| rest.split(' ').next()?.parse::<f64>().ok());
+        // The plugin gives up after 55 s.
+        assert!(seconds.is_some_and(|seconds| (40.0..80.0).contains(&seconds)), "{text}");
+        let fixed = Project::new("unbounded-back-off", "g-set", false);
+        let replay = fixed.run(&format!("test --schedule {} --plugin . --no-report", scenario.display()));
+        assert!(replay.contains("got valid"), "{replay}");
     });
 }
 

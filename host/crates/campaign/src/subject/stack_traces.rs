@@ -133,6 +133,7 @@ impl<C: Cluster> Cluster for WithSourcePaths<'_, C> {
         log(node: usize) -> &[glomers_simulator::log::Line];
         deliver(node: usize, now_ns: u64, message: Delivery<'_>);
         expect_more(node: usize);
+        shorten_requests(node: usize, timeout: Option<std::time::Duration>);
         fire(node: usize, now_ns: u64);
         next_alarm_ns(node: usize) -> Option<u64>;
         requested_sleep_ns(node: usize, delay_ns: u64) -> Option<u64>;

@@ -12,6 +12,9 @@ use super::Candidate;
 
 const NS_PER_MS: u64 = 1_000_000;
 
+/// Only a pause above this length is shortened by itself. [`Candidate::in_steps`] shortens the others.
+const LONG_PAUSE_NS: u64 = 8_000 * NS_PER_MS;
+
 /// If a crash keeps more writes than this, they are removed in chunks instead of one at a time.
 const MAX_WRITE_CHUNKS: usize = 16;
 
@@ -238,6 +241,24 @@ impl Candidate {
     pub(super) fn starting_at_once(&self) -> Option<Candidate> {
         let first_ns = self.moments().min().filter(|first_ns| *first_ns > 0)?;
         Some(self.at_other_times(|time_ns| time_ns - first_ns))
+    }
+
+    /// The variants in which the longest pause between two operations or faults is shorter, if it is long. Such
+    /// a pause is usually an outage.
+    pub(super) fn with_shorter_pause(&self) -> Vec<Candidate> {
+        let mut moments: Vec<u64> = self.moments().collect();
+        moments.sort_unstable();
+        let pauses = moments.windows(2).map(|pair| (pair[1] - pair[0], pair[1]));
+        let Some((length_ns, end_ns)) = pauses.max().filter(|(length_ns, _)| *length_ns > LONG_PAUSE_NS)
+        else {
+            return Vec::new();
+        };
+        let without = |cut_ns: u64| {
+            let mut shorter = self.at_other_times(|ns| if ns >= end_ns { ns - cut_ns } else { ns });
+            shorter.test.time_limit_ns = self.test.time_limit_ns.saturating_sub(cut_ns).max(1);
+            shorter
+        };
+        [2, 8].map(|share| without((length_ns / share).next_multiple_of(100 * NS_PER_MS))).into()
     }
 
     /// Spaces the operations and the starts and ends of faults `step_ms` apart, in their original order.

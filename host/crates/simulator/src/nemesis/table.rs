@@ -388,7 +388,10 @@ pub const TABLE: &[Description] = &[
         has_duration: true,
         crash_label: None,
         damages: None,
-        timeline: |Phrases { nodes, until, .. }| Some(format!("clock skew on {nodes} {until}")),
+        timeline: |Phrases { nodes, until, effects, .. }| {
+            let errors = Vec::from_iter(effects.iter().map(|(node, error)| format!("{node} is {error}")));
+            Some(format!("clock skew on {nodes} {until}: {}", errors.join(", ")))
+        },
         command: None,
     },
     Description {

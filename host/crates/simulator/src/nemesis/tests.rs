@@ -55,7 +55,7 @@ fn actions_of_all_families_come_in_the_order_of_time() {
     let actions: Vec<_> = nemesis(&all, 3).take(500).collect();
     assert!(actions.is_sorted_by_key(|(at_ns, _)| *at_ns));
     let names: BTreeSet<_> = actions.iter().map(|(_, action)| action.f()).collect();
-    assert_eq!(names.len(), 30);
+    assert_eq!(names.len(), 32);
 }
 
 #[test]
@@ -131,7 +131,8 @@ fn healing_ends_every_fault_and_resumes_before_it_restarts() {
             "stop-slow",
             "stop-slow-disk",
             "stop-skew",
-            "stop-service"
+            "stop-service",
+            "stop-give-up"
         ]
     );
 }

@@ -400,13 +400,16 @@ impl<'t> Loop<'t> {
         self.end_load();
     }
 
-    /// Runs the load until the run has `events` events, and then lets the planner end it early.
+    /// Runs the load until its planner has set its end. The planner is told to do so once the run has `events`
+    /// events.
     fn spend_load_budget(&mut self, events: u64) {
         let limit_ns = self.load_ns;
-        self.advance(self.world.load_began_ns + limit_ns, |this| this.world.planned() >= events);
+        let (until_ns, has_end) =
+            (self.world.load_began_ns + limit_ns, |this: &Self| this.load_ns < limit_ns);
+        self.advance(until_ns, |this| has_end(this) || this.world.planned() >= events);
         if self.world.planned() >= events {
             self.world.notice(Observation::OverBudget);
-            self.advance(self.world.load_began_ns + limit_ns, |this| this.load_ns < limit_ns);
+            self.advance(until_ns, has_end);
         }
     }
 

@@ -230,7 +230,7 @@ impl World {
             self.notice(Observation::Output { node, is_call });
         }
         self.on_throttle(|throttle| throttle.add_message(is_client(src)));
-        self.growth.add_message(self.now_ns, body.len());
+        self.growth.add_message(self.now_ns, body);
         self.journal.send(self.now_ns, src, dest, body)
     }
 

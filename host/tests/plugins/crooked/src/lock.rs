@@ -1,5 +1,7 @@
 //! Locks that two can have.
 
+use std::time::UNIX_EPOCH;
+
 use guest_sdk::{ErrorCode, Node, Result};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -36,7 +38,7 @@ impl Lock {
 }
 
 pub async fn acquire(node: &Node<Crooked>, owner: Value) -> Result<u64> {
-    let now_ms = node.now().as_millis() as u64;
+    let now_ms = UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as u64;
     change(node, |lock| lock.acquired(owner.clone(), now_ms)).await.map(|lock| lock.token)
 }
 

@@ -1,6 +1,7 @@
 //! Builds a runnable test from a spec: reads the files it names and converts its units.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, ensure};
 use bytesize::ByteSize;
@@ -153,7 +154,10 @@ impl TestSpec {
             Some(LivenessMode::Majority) => Some(Scope::Majority),
         };
         ensure!(self.recovery_time.as_secs() <= 86_400, "--recovery-time must be at most 24h");
-        liveness.recovery_time_ns = self.recovery_time.as_nanos() as u64;
+        // A node may wait until its wall clock has caught up after a step backwards.
+        let skew = self.max_skew.filter(|_| !self.is_set("recovery-time")).unwrap_or_default();
+        let least = (skew + skew / 4).min(Duration::from_secs(86_400));
+        liveness.recovery_time_ns = self.recovery_time.max(least).as_nanos() as u64;
         let invariants = self.final_invariant.iter().map(|expression| invariant(expression, expression));
         liveness.invariants = invariants.collect::<Result<_>>()?;
         if self.liveness_model == Some(1) {

@@ -1,5 +1,7 @@
-//! Names common mistakes that leave no trace in a log: rounded IDs, empty reads, nodes that never communicate,
+//! Names common mistakes that leave no trace in a log: rounded IDs, empty reads, repeated requests, nodes that never communicate,
 //! timers without a unit, a livelock, a slow server, and a line that is too long for Go.
+
+use std::collections::BTreeSet;
 
 use glomers_checker::checker::verdict::Finding;
 use glomers_checker::checker::{Anomaly, Valid};
@@ -26,6 +28,7 @@ pub(super) fn find(results: &Results, finding: &Finding, nodes: &[String], run: 
     [
         rounded_ids(results, run).or_else(|| duplicates::explain(finding, run)),
         empty_reads(finding, run),
+        repeated_request(finding, run),
         silence(results, finding, nodes, run),
         may_be_late(finding.kind).then(|| timed_out_final_reads(&run.history)).flatten(),
         timer,
@@ -61,6 +64,20 @@ fn rounded_ids(results: &Results, run: &Run) -> Option<String> {
          as in the `Reply` of Maelstrom's library; send them as strings"
             .to_owned()
     })
+}
+
+/// Points out that clients sent a value twice, if a set has lost or duplicated one. A design may rely on
+/// Maelstrom's clients, which never do so.
+fn repeated_request(finding: &Finding, run: &Run) -> Option<String> {
+    matches!(finding.kind, Anomaly::LostElement | Anomaly::DuplicateElements).then_some(())?;
+    let mut values = BTreeSet::new();
+    let mut writes = run.history.invocations().filter(|op| matches!(&*op.f, "add" | "broadcast"));
+    let repeated = writes.find(|op| !values.insert(&op.value))?;
+    Some(format!(
+        "clients sent `{} {}` more than once, as after a timeout; Maelstrom's clients never repeat a request",
+        repeated.f,
+        repeated.value.told()
+    ))
 }
 
 /// Explains a lost element in a run in which no read returned any element.

@@ -45,8 +45,9 @@ pub(in crate::run) struct Growth {
 }
 
 impl Growth {
-    pub fn add_message(&mut self, now_ns: u64, length: usize) {
-        self.pile_up.add_message(now_ns);
+    pub fn add_message(&mut self, now_ns: u64, body: &str) {
+        self.pile_up.add_message(now_ns, body);
+        let length = body.len();
         self.longest = self.longest.max(length);
         if self.limit.is_some_and(|limit| length > limit) {
             self.bytes += length as u64;
@@ -100,9 +101,8 @@ impl Loop<'_> {
 
     pub(super) fn has_passed(&mut self, deadline: Deadline) -> bool {
         let now_ns = self.world.now_ns;
-        if let Some(waited_ns) =
-            self.world.growth.pile_up.certain_after_ns().filter(|_| now_ns < deadline.at_ns)
-        {
+        let may_give_up = (deadline.least_ns..deadline.at_ns).contains(&now_ns);
+        if let Some(waited_ns) = self.world.growth.pile_up.certain_after_ns().filter(|_| may_give_up) {
             self.world.observed.pile_up_ns = Some(waited_ns);
             return true;
         }
