@@ -90,9 +90,9 @@ fn searches(arguments: &Arguments) -> Vec<Search> {
     let is_default = |name: &str| DEFAULT_STRATEGIES.split(',').chain(Parts::NAMES).any(|it| it == name);
     for toggled in strategies.iter().copied().chain(Parts::NAMES).filter(is_toggled) {
         let changes = |name: &str| {
+            // Every strategy except `restarts` needs `rounds`.
             name == toggled
-                || toggled == "rounds"
-                    && matches!(name, "triggers" | "holds" | "continuations" | "overlaps" | "requests")
+                || toggled == "rounds" && name != "restarts" && strategies.contains(&name) && is_default(name)
         };
         let list = |names: &[&str]| {
             names

@@ -39,6 +39,7 @@ fn a_node_that_is_cut_off_reads_what_is_no_longer_true_from_lww_kv_and_nothing_f
         let stale = scenario("nats-cut-off.json", &["--nats-servers", "3", "--set", "store=lww-kv"]);
         assert_eq!(stale.status(), 1, "{}{}", stale.stdout(), stale.stderr());
         assert!(stale.stdout().contains("but key 0 could only be "), "{}", stale.stdout());
+        assert!(!stale.stdout().contains("no node sent a message"), "{}", stale.stdout());
         let current = scenario("nats-cut-off.json", &["--nats-servers", "3"]);
         assert_eq!(current.status(), 0, "{}{}", current.stdout(), current.stderr());
     });

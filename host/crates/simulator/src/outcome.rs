@@ -39,6 +39,8 @@ pub(crate) struct Observations {
     pub crash_loop: Option<String>,
     /// The operations that the nodes lack or refuse by design, if they are servers.
     pub server: Option<ServerProfile>,
+    /// Whether the nodes used the services of a real broker, whose calls the journal lacks.
+    pub has_unseen_calls: bool,
     /// Whether the run ended while wrong final reads were still to be repeated.
     pub are_final_reads_unfinished: bool,
     /// Whether the final reads and all their repetitions timed out.

@@ -6,7 +6,10 @@ const state = node.state({ elements: new Set(), outboxes: {} });
 
 node.on('add', ({ body }) => {
   state.elements.add(body.element);
-  for (const peer of node.peers) (state.outboxes[peer] ??= []).push(body.element);
+  for (const peer of node.peers) {
+    state.outboxes[peer] ??= [];
+    state.outboxes[peer].push(body.element);
+  }
   return { type: 'add_ok' };
 });
 

@@ -246,6 +246,7 @@ impl<'t> Loop<'t> {
         }
         self.world.observed.server =
             self.world.has_clients.then(|| ServerProfile { lacking: self.support.lacking(), refusals });
+        self.world.observed.has_unseen_calls = self.nodes.cluster.carrier().is_some();
         self.record_final_state();
         self.into_run(start, recovery)
     }

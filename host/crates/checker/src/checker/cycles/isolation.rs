@@ -71,7 +71,8 @@ impl Anomaly {
         CycleClass::ALL.into_iter().map(|class| Anomaly::of_cycle(class, strength)).collect()
     }
 
-    /// The anomalies that a transactional history can show, excluding the `X-cycle-exists` anomalies.
+    /// The anomalies that a transactional history can show, except those that report a cycle without
+    /// identifying it, such as `PL-1-cycle-exists`.
     pub fn of_transactions() -> impl Iterator<Item = Anomaly> {
         Anomaly::ALL.iter().copied().filter(|anomaly| *anomaly <= Anomaly::CyclicVersions)
     }

@@ -102,7 +102,8 @@ fn silence(results: &Results, finding: &Finding, nodes: &[String], run: &Run) ->
     let is_silent = || {
         journal.messages().all(|message| is_client(journal.src(message)) || is_client(journal.dest(message)))
     };
-    (nodes.len() > 1 && is_wrong_result && !needs_no_messages && run.observed().server.is_none() && is_silent())
+    let is_journal_complete = run.observed().server.is_none() && !run.observed().has_unseen_calls;
+    (nodes.len() > 1 && is_wrong_result && !needs_no_messages && is_journal_complete && is_silent())
         .then(|| "no node sent a message to another node or to a service, so each knows only what its own clients told it".to_owned())
 }
 
