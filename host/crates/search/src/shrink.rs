@@ -263,12 +263,12 @@ impl<'a> Shrinker<'a> {
         self.take_if_possible(self.best.without_liveness());
         let is_minimal = self.reduce();
         let scope = first.test.liveness.scope;
-        if !may_be_late(self.problem.kind) || self.best.test.liveness.scope == scope || self.best.is(&first) {
+        if !may_be_late(self.problem.kind) || self.best.test.liveness.scope == scope {
             return is_minimal;
         }
         // Only the liveness check shows whether the smaller run still loses a value, or merely delays one.
         self.best.test.liveness.scope = scope;
-        if self.is_shown_by_best() {
+        if self.best.is(&first) || self.is_shown_by_best() {
             self.best.test.liveness.scope.take_if(|_| self.best.test.time_limit_ns <= LONG_LOAD_NS);
             return is_minimal;
         }

@@ -255,7 +255,8 @@ impl Candidate {
         };
         let without = |cut_ns: u64| {
             let mut shorter = self.at_other_times(|ns| if ns >= end_ns { ns - cut_ns } else { ns });
-            shorter.test.time_limit_ns = self.test.time_limit_ns.saturating_sub(cut_ns).max(1);
+            let rest_ns = self.test.time_limit_ns.saturating_sub(cut_ns);
+            shorter.test.time_limit_ns = shorter.test.time_limit_ns.max(rest_ns);
             shorter
         };
         [2, 8].map(|share| without((length_ns / share).next_multiple_of(100 * NS_PER_MS))).into()
