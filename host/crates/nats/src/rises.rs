@@ -185,7 +185,13 @@ impl Rises {
             let after = series.now.since(&series.at_swap);
             (after.share(code) - series.baselines[0].share(code)) * after.requests as f64
         };
-        node.is_some() && excess(&self.series[&(subject.clone(), None)]) < excess(series) / 2.0
+        // A node that begins to win most conflicts makes all the others lose, so their rises do not offset its
+        // fall. The series of the whole cluster still limits the total.
+        let of_nodes = self.series.iter().filter(|((it, of), _)| it == subject && of.is_some());
+        let fall: f64 = of_nodes.map(|(_, it)| -excess(it).min(0.0)).sum();
+        let has_winner = DATA_CODES.contains(&code) && fall > excess(series) / 2.0;
+        node.is_some()
+            && (has_winner || excess(&self.series[&(subject.clone(), None)]) < excess(series) / 2.0)
     }
 
     /// Whether further requests may yet show a rise.

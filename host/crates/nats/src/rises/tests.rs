@@ -195,3 +195,16 @@ fn an_error_that_only_changes_its_node_is_no_rise() {
         assert!(Cluster::new(seed as u64).serve(0..30, &shared).fails(&|_, _| (code, 1.0)), "{code}");
     }
 }
+
+#[test]
+fn conflicts_that_one_node_begins_to_win_are_no_rise() {
+    let fails = |seed, code, first_share| {
+        let mut cluster = Cluster { rate: 40, ..Cluster::new(seed) };
+        cluster.serve(0..30, &|node, _| (code, [0.5, 0.4, 0.4][node]));
+        cluster.fails(&|node, _| (code, [first_share, 0.95, 0.95][node]))
+    };
+    for seed in 0..6 {
+        assert!(!fails(seed, 22, 0.1), "seed {seed}");
+        assert!(fails(seed, 22, 0.5) && fails(seed, 11, 0.1), "seed {seed}");
+    }
+}
