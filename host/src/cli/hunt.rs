@@ -20,6 +20,7 @@ use glomers_checker::checker::Problem;
 use glomers_protocol::HOST;
 use glomers_report::findings::{self, counted};
 use glomers_search::hunt::{Found, Shard, Tally};
+use glomers_search::skew;
 use glomers_simulator::Test;
 use glomers_simulator::nemesis::{Fault, Requirement, describe};
 use glomers_toolchains::from_here;
@@ -178,7 +179,7 @@ fn hunt(
     let hunt = hunt?;
     report.finish(&cases(arguments, &hunt, details), &|| flags.inputs())?;
     if flags.json {
-        print_verbatim(&json(&hunt).to_string())?;
+        print_verbatim(&json(&hunt, plan).to_string())?;
     } else if hunt.tally.runs == 0 && hunt.verdict() == Verdict::Unknown {
         let lines: String = why_inconclusive(&hunt).iter().map(|line| findings::line("", line)).collect();
         print_line(&format!("inconclusive: {}", lines.trim_end()))?;
@@ -291,7 +292,8 @@ impl Printer<'_> {
             (Event::SearchStarted, Some(faults), _) if !is_quiet => {
                 format!("hunting with {faults}; use --nemesis to choose the faults")
             }
-            (Event::Found(Found { problem, others, run, candidate, needed_skew_ms, .. }, outcome), ..) => {
+            (Event::Found(Found { problem, others, run, candidate, .. }, outcome), ..) => {
+                let needed_skew_ms = skew::needed_ms(&self.plan.trial, candidate, problem);
                 let others: String = others.iter().map(|other| format!("; also {other}")).collect();
                 let finding =
                     format!("found in run {run}: {problem}{others}\n{}", evidence("  ", outcome, problem))
@@ -338,19 +340,19 @@ fn corpus_verdict(scenario: &Scenario, criteria: &Criteria, run: &RunResult) -> 
     format!("{}: {verdict}", scenario.path.display())
 }
 
-fn json(hunt: &HuntSummary) -> serde_json::Value {
+fn json(hunt: &HuntSummary, plan: &Plan) -> serde_json::Value {
     let Tally { runs, events, operations, invalid, undecided, endless, faults, .. } = &hunt.tally;
-    let finding = |Found { problem, candidate, run, events, needed_skew_ms, .. }: &Found| {
+    let finding = |Found { problem, candidate, run, events, .. }: &Found| {
         serde_json::json!({
             "problem": problem.to_string(), "seed": candidate.test.seed.0, "branches": branches(&candidate.test),
-            "runs": run, "events": events, "needed-skew-ms": needed_skew_ms,
+            "runs": run, "events": events, "needed-skew-ms": skew::needed_ms(&plan.trial, candidate, problem),
         })
     };
     let findings: Vec<_> = hunt.findings.iter().map(finding).collect();
     let mut json = serde_json::json!({
         "verdict": hunt.verdict(), "findings": findings, "runs": runs, "events": events, "operations": operations, "invalid": invalid,
         "undecided": undecided, "endless": endless, "faults": faults, "seconds": hunt.search_time.as_secs_f64(),
-        "hardly-searched": hunt.has_hardly_searched(), "combinations-not-reached": hunt.unreached, "reach": hunt.tally.reach,
+        "hardly-searched": hunt.has_hardly_searched(), "combinations-not-reached": hunt.unreached, "reach": hunt.reach,
         "cpu-seconds": cpu_time::ProcessTime::now().as_duration().as_secs_f64(),
     });
     if let Some((seed, reason)) = &hunt.doubt {
@@ -470,8 +472,8 @@ fn summary(hunt: &HuntSummary, trial: &Trial) -> String {
     if !untried.is_empty() {
         lines.push(format!("  faults not tried: {}; add them with --nemesis", untried.join(", ")));
     }
-    if hunt.verdict().is_pass() {
-        lines.extend(limits::describe(&tally.reach));
+    if hunt.verdict().is_pass() && runs > 0 {
+        lines.extend(limits::describe(&hunt.reach));
     }
     let unreached: Vec<_> = hunt.unreached.iter().map(|faults| faults.join(" with ")).collect();
     if !unreached.is_empty() {

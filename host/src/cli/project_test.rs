@@ -41,14 +41,9 @@ impl ProjectTest {
     }
 }
 
-/// The line that says what a command has chosen to test.
-pub(super) fn announcement(choice: &str) -> String {
-    format!("testing {choice}")
-}
-
-/// Prints that line to standard error.
+/// Prints what a command has chosen to test, to standard error.
 pub(super) fn announce(choice: &str) {
-    note_details(&announcement(choice));
+    note_details(&format!("testing {choice}"));
 }
 
 /// The directory of the project that the user is in. It is `.` unless a directory further up has the `host.toml`.

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 use glomers_checker::checker::{Problem, Valid};
 use glomers_search::MAX_EVENTS;
-use glomers_search::hunt::{Combination, Found, Hunt, Shard, Tally, Wanted};
+use glomers_search::hunt::{Combination, Found, Hunt, Reach, Shard, Tally, Wanted};
 use glomers_simulator::Test;
 use glomers_simulator::random::Seed;
 
@@ -86,6 +86,8 @@ pub struct HuntSummary {
     pub doubt: Option<(u64, String)>,
     /// The combinations of enabled faults that did not occur in any run of this hunt.
     pub unreached: Vec<Combination>,
+    /// The extremes of the outages, delays and clocks in this hunt's runs.
+    pub reach: Reach,
     /// Whether a node called a service in any run of this hunt.
     pub calls_services: bool,
 }
@@ -225,8 +227,8 @@ impl Campaign<'_> {
             self.emit(Event::HuntProgress(&hunt.tally, findings.len()))?;
         }
         let (tally, unreached) = (mem::take(&mut hunt.tally), hunt.unreached.iter().copied().collect());
-        let runs = tally.runs - runs_before;
-        Ok(HuntSummary { tally, runs, search_time, findings, unreached, ..HuntSummary::default() })
+        let (runs, reach) = (tally.runs - runs_before, mem::take(&mut hunt.reach));
+        Ok(HuntSummary { tally, runs, search_time, findings, unreached, reach, ..HuntSummary::default() })
     }
 
     /// Returns the reason why the hunt cannot pass, if there is one. `without_verdict` describes a run or a

@@ -1,4 +1,4 @@
-//! The short form of a failure, for the last screen: what happened, its cause, and one [`remedy`]. The
+//! The short form of a failure, for the last screen: what happened, its cause, and one remedy. The
 //! operations come last, so a screen that is too small drops them first.
 
 mod remedy;

@@ -62,6 +62,8 @@ pub struct Hunt<'a> {
     pub wanted: Vec<Wanted>,
     /// The combinations of faults that no run has had yet. A resumed hunt starts again with all of them.
     pub unreached: BTreeSet<Combination>,
+    /// The extremes of the runs' outages, delays and clocks. A resumed hunt counts only its own runs.
+    pub reach: Reach,
     order: Order,
     frontier: Frontier,
     volume: Volume,
@@ -130,8 +132,6 @@ pub struct Tally {
     pub last_new: u64,
     /// For each known problem, the number of runs that showed it. It is 0 if only a stored scenario does.
     pub known: BTreeMap<String, u64>,
-    /// The extremes of the runs' outages, delays and clocks.
-    pub reach: Reach,
 }
 
 /// A run with a problem that no earlier run had.
@@ -146,8 +146,6 @@ pub struct Found {
     pub run: u64,
     /// The hunt's total number of events at the end of this run.
     pub events: u64,
-    /// The difference between wall clocks that the run needs to fail, in milliseconds, if it needs one.
-    pub needed_skew_ms: Option<u64>,
 }
 
 /// The parts of a run's outcome that the hunt keeps.
@@ -187,6 +185,7 @@ impl<'a> Hunt<'a> {
             tally,
             wanted,
             unreached: combinations::possible(runner.test()),
+            reach: Reach::default(),
             order,
             frontier,
             volume,
@@ -298,7 +297,7 @@ impl<'a> Hunt<'a> {
         tally.operations += summary.operations;
         summary.faults.into_iter().for_each(|fault| *tally.faults.entry(fault).or_default() += 1);
         self.unreached.retain(|combination| !summary.combinations.contains(combination));
-        tally.reach.add(summary.reach);
+        self.reach.add(summary.reach);
         let before = tally.features.len();
         tally.features.extend(summary.features);
         if tally.features.len() > before {
@@ -336,8 +335,7 @@ impl<'a> Hunt<'a> {
         }
         let problem = new.remove(0);
         let candidate = summary.candidate.expect("a run that shows something new is kept");
-        let needed_skew_ms = super::skew::needed_ms(self.runner, &candidate, &problem);
-        Some(Found { problem, others: new, candidate, run: tally.runs, events: tally.events, needed_skew_ms })
+        Some(Found { problem, others: new, candidate, run: tally.runs, events: tally.events })
     }
 }
 

@@ -1,5 +1,7 @@
 //! Finds out whether a failure needs clock skew, and how much.
 
+use std::sync::Arc;
+
 use glomers_checker::checker::Problem;
 use glomers_simulator::Test;
 use glomers_simulator::nemesis::{Action, Skew};
@@ -44,7 +46,8 @@ pub fn needed_ms(runner: &dyn Runner, candidate: &Candidate, problem: &Problem) 
                 }
             }
         }
-        let test = Test { max_events: MAX_EVENTS, ..scaled.scripted() };
+        // The hunt that found the candidate may have ended, which cancels its runs.
+        let test = Test { max_events: MAX_EVENTS, given_up: Arc::default(), ..scaled.scripted() };
         runner.outcome_of(&test).results.problems().contains(problem)
     };
     if largest == 0 || fails_with(0) {

@@ -202,7 +202,7 @@ impl Round<'_> {
         self.changes.follow(&inputs);
         let Some(tested) = tested.transpose().filter(|_| !self.interrupt.is_pending()) else { return Ok(()) };
         clear_screen();
-        print_line(&project_test::announcement(&task.choice(self.arguments)))?;
+        project_test::announce(&task.choice(self.arguments));
         let printed = tested.and_then(|results| task.print(self, results));
         if self.interrupt.is_pending() {
             return Ok(());

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use glomers_simulator::nemesis::{Fault, describe};
 use glomers_simulator::schedule::{Entry, Message};
 use glomers_simulator::{Run, Test, single_message};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 /// The faults that take a node out of the cluster.
 const OUTAGES: [Fault; 4] = [Fault::Partition, Fault::Pause, Fault::Kill, Fault::KillProcess];
@@ -14,8 +14,8 @@ const OUTAGES: [Fault; 4] = [Fault::Partition, Fault::Pause, Fault::Kill, Fault:
 const MAX_TYPES: usize = 200;
 
 /// The extremes of one run, or of all runs of a hunt.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case", default)]
+#[derive(Clone, Debug, Default, Serialize)]
+#[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub struct Reach {
     /// The length of the longest partition, pause or downtime.

@@ -8,7 +8,7 @@ use glomers_checker::checker::{Anomaly, Valid};
 use glomers_protocol::{excerpt, is_client};
 use glomers_services as services;
 
-use super::{MAX_TYPE, duplicates};
+use super::{MAX_TYPE, duplicates, node_faults};
 use crate::Run;
 use crate::journal::Happening;
 use crate::liveness::{may_be_late, timed_out_final_reads};
@@ -80,10 +80,11 @@ fn repeated_request(finding: &Finding, run: &Run) -> Option<String> {
     ))
 }
 
-/// Explains a lost element in a run in which no read returned any element.
+/// Explains a lost element in a run in which no read returned any element, although no fault hit a node.
 fn empty_reads(finding: &Finding, run: &Run) -> Option<String> {
     let mut reads = run.history.oks("read").peekable();
     let is_empty = finding.kind == Anomaly::LostElement
+        && node_faults(run).next().is_none()
         && reads.peek().is_some()
         && reads.all(|read| read.value.elements().is_some_and(|it| it.into_iter().next().is_none()));
     is_empty.then(|| "every `read` returned an empty list".to_owned())
