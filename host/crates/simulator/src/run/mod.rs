@@ -401,8 +401,8 @@ impl<'t> Loop<'t> {
         self.end_load();
     }
 
-    /// Runs the load until its planner has set its end. The planner is told to do so once the run has `events`
-    /// events.
+    /// Runs the load until the planner sets an earlier end, or until the time limit. When the run reaches `events`
+    /// events, this method tells the planner that the load has exceeded its budget.
     fn spend_load_budget(&mut self, events: u64) {
         let limit_ns = self.load_ns;
         let (until_ns, has_end) =
