@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
-"""Records the steps, commands and tests that have passed on a tree, so that `.ci/run --all` can skip them.
+"""Records the steps, commands and tests that have passed, so that `.ci/run --all` can skip them.
 
-Each state of the tree has a directory under target. As a script, this prints the directory of the current state.
+Each state of a check's inputs has a directory under target. The inputs of the steps of .ci/run are the whole tree.
+As a script, this prints the directory of those steps.
 """
 
 import hashlib
@@ -36,7 +37,7 @@ def results_in(output: str) -> dict[str, bool]:
 
 @dataclass(frozen=True)
 class Progress:
-    """The record of one state of the tree. It has an empty file for each step or command that passed.
+    """The record of one state of some inputs. It has an empty file for each step or command that passed.
 
     The harness writes its log straight into the record, so a killed run loses only the tests that had not ended.
     """
@@ -48,7 +49,11 @@ class Progress:
         # A run changes passes.toml itself.
         files = {file: digest for file, digest in file_hashes(root).items() if Path(file) != PASSES}
         executables = [file for file in files if os.access(root / file, os.X_OK)]
-        directory = root / RECORDS / short_hash([files, executables])
+        return cls.of_inputs(root, short_hash([files, executables]))
+
+    @classmethod
+    def of_inputs(cls, root: Path, inputs_hash: str) -> "Progress":
+        directory = root / RECORDS / inputs_hash
         directory.mkdir(parents=True, exist_ok=True)
         return cls(directory)
 

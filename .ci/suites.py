@@ -4,7 +4,7 @@
 Without arguments it runs one test of each language, each suite whose inputs have changed since it last passed, and
 one more suite in rotation. The cheapest start first, and none starts after 55 minutes.
 suites.toml lists the suites. A pass is recorded in passes.toml; commit that file.
-With --all it ignores those passes, and skips only the tests and commands that have passed here on an identical tree.
+With --all it ignores those passes, and skips only the tests and commands that have passed here on the same inputs.
 """
 
 import argparse
@@ -223,7 +223,7 @@ class Runner:
         self.failed_commands: dict[str, str] = {}
         # The times of each suite that has ended, as the summary shows them.
         self.times: dict[str, str] = {}
-        self.progress = Progress.of_tree(root)
+        self.progress = {suite.name: Progress.of_inputs(root, hashes.get(suite.name, suite.name)) for suite in suites}
         self.resumed: set[str] = set()
         self.is_interrupted = False
         self.lock = threading.Lock()
@@ -231,11 +231,14 @@ class Runner:
         self.environment = {**os.environ, "GLOMERS_TEST_RUN": str(uuid.uuid4())}
 
     def resume(self) -> None:
-        """Skips the tests and commands that have passed on this tree."""
-        self.passed = {Test(target, name) for target, name in self.progress.passed_tests()}
+        """Skips the tests and commands that have passed here on the current inputs of all their suites."""
+        outdated: set[Test] = set()
+        for suite in self.suites:
+            outdated |= set(suite.tests) - {Test(*test) for test in self.progress[suite.name].passed_tests()}
+        self.passed = {test for suite in self.suites for test in suite.tests} - outdated
         self.started = set(self.passed)
         for suite in self.suites:
-            commands = {command for command in suite.commands if self.progress.marker(command).exists()}
+            commands = {command for command in suite.commands if self.progress[suite.name].marker(command).exists()}
             self.passed_commands |= commands
             if commands or not self.passed.isdisjoint(suite.tests):
                 self.resumed.add(suite.name)
@@ -266,11 +269,12 @@ class Runner:
             log.seek(0)
             return status == 0, log.read(), usage.ru_utime + usage.ru_stime
 
-    def run_command(self, command: str) -> tuple[bool, str, float]:
-        self.progress.marker(command).unlink(missing_ok=True)
+    def run_command(self, suite: Suite, command: str) -> tuple[bool, str, float]:
+        marker = self.progress[suite.name].marker(command)
+        marker.unlink(missing_ok=True)
         succeeded, output, cpu_seconds = self.call(["bash", "-c", command])
         if succeeded:
-            self.progress.marker(command).touch()
+            marker.touch()
             self.passed_commands.add(command)
         else:
             self.failed_commands[command] = output
@@ -278,6 +282,15 @@ class Runner:
 
     def test_command(self, target: str, names: Iterable[str]) -> list[str]:
         return ["cargo", "test", "--locked", "--test", target, "--", "--ignored", "--show-output", "--exact", *names]
+
+    def new_log(self, target: str, tests: list[Test]) -> Path:
+        """Creates a log that is part of the record of every suite with one of `tests`."""
+        owners = [suite.name for suite in self.suites if not set(tests).isdisjoint(suite.tests)]
+        log, *links = [self.progress[name].new_log(target) for name in owners]
+        log.touch()
+        for link in links:
+            link.hardlink_to(log)
+        return log
 
     def has_time_for(self, suite: Suite) -> bool:
         last_start = min(LAST_START_SECONDS, LAST_END_SECONDS - self.seconds.get(suite.name, 0))
@@ -296,10 +309,10 @@ class Runner:
             tests = [test for test in suite.tests if test not in self.started]
             self.started.update(tests)
         began, passed = self.clock(), set()
-        results = [self.run_command(command) for command in commands]
+        results = [self.run_command(suite, command) for command in commands]
         for target in sorted({test.target for test in tests}):
             names = [test.name for test in tests if test.target == target]
-            results.append(self.call(self.test_command(target, names), self.progress.new_log(target)))
+            results.append(self.call(self.test_command(target, names), self.new_log(target, tests)))
             passed |= passed_tests(target, results[-1][1])
         duration = math.ceil(self.clock() - began)
         times = f"{duration} s, {sum(seconds for _, _, seconds in results):.0f} CPU s"
@@ -365,7 +378,7 @@ class Runner:
 def main(clock: Callable[[], float] = time.monotonic) -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("names", nargs="*", metavar="SUITE", help="run only these suites, without a time limit")
-    parser.add_argument("--all", action="store_true", help="run all that has not passed on this tree, without a time limit")
+    parser.add_argument("--all", action="store_true", help="run all that has not passed on its inputs, without a time limit")
     parser.add_argument("--dry-run", action="store_true", help="print which suites would run")
     parser.add_argument("--elapsed", type=int, default=0, metavar="SECONDS", help="the time that earlier steps took")
     arguments = parser.parse_args()
@@ -388,7 +401,7 @@ def main(clock: Callable[[], float] = time.monotonic) -> None:
     runner = Runner(ROOT, selected, hashes, lambda: clock() - began, is_limited=not is_requested)
     if arguments.all:
         runner.resume()
-    skipped = {suite.name: Decision(False, "it has passed on this tree") for suite in selected if runner.passed_earlier(suite)}
+    skipped = {suite.name: Decision(False, "it has passed here on its inputs") for suite in selected if runner.passed_earlier(suite)}
     for name, decision in sorted((decisions | skipped).items(), key=lambda item: (not item[1].runs, item[0])):
         print(f"{'running ' if decision.runs else 'left out'} {name}: {decision.reason}", flush=True)
     if arguments.dry_run:

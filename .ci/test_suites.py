@@ -19,7 +19,7 @@ from unittest import mock
 
 import suites
 from lint import ROOT, tree_files
-from progress import Progress, results_in
+from progress import RECORDS, Progress, results_in
 from suites import Pass, Runner, Suite, Test
 
 CONFIGURATION = tomllib.loads((ROOT / suites.CONFIGURATION).read_text())
@@ -258,7 +258,7 @@ printf "\\nsuccesses:\\n$passed\\n"
 for name; do [ ! -e "target/fail-$name" ] || exit 1; done
 """
 
-# Runs suites.py in the current directory, with two suites of HARNESS.
+# Runs suites.py in the current directory, with two suites of HARNESS that share a test.
 SUITES = """
 import signal
 from pathlib import Path
@@ -266,8 +266,9 @@ import suites
 from suites import Runner, Suite, Test
 signal.signal(signal.SIGINT, signal.default_int_handler)
 first = Suite("first", commands=["./harness c1", "./harness c2"], tests=[Test("t-1", "a"), Test("t-1", "b"), Test("t-2", "a2")])
+second = Suite("second", inputs=["input-of-second"], tests=[Test("t-1", "z"), Test("t-2", "a2")])
 suites.ROOT, suites.ignored_tests = Path.cwd(), dict
-suites.load = lambda *_: ([first, Suite("second", tests=[Test("t-1", "z")])], None)
+suites.load = lambda *_: ([first, second], None)
 Runner.concurrent_suites, Runner.test_command = 1, lambda _, target, names: ["./harness", *names]
 suites.main()
 """
@@ -310,18 +311,21 @@ class ResumedSuites(Checkout):
         command = [sys.executable, "-c", SUITES, argument]
         return tuple(self.run_with_failures(command, list(failing), PYTHONPATH=str(ROOT / ".ci")))
 
-    def test_a_second_run_skips_everything_until_a_file_changes(self) -> None:
+    def test_a_second_run_skips_each_suite_until_one_of_its_inputs_changes(self) -> None:
         self.assertEqual(self.run_suites("--all"), self.everything)
         self.assertRegex("\n".join(self.lines[-2:]), r"^ok +first \(\d+ s, \d+ CPU s\)\nok +second \(\d+ s, \d+ CPU s\)$")
         self.assertEqual(self.run_suites("--all"), ())
         self.assertEqual(self.lines[-2:], ["ok     first (passed earlier)", "ok     second (passed earlier)"])
-        self.assertIn("left out first: it has passed on this tree", self.lines)
+        self.assertIn("left out first: it has passed here on its inputs", self.lines)
         (self.root / "input-of-no-suite").touch()
-        self.assertEqual(self.run_suites("--all"), self.everything)
+        self.assertEqual(self.run_suites("--all"), ())
+        (self.root / "input-of-second").touch()
+        self.assertEqual(self.run_suites("--all"), ("a2", "z"))
+        self.assertEqual(self.run_suites("--all"), ())
 
     def test_a_clone_runs_everything_despite_the_committed_passes(self) -> None:
         self.run_suites("--all")
-        shutil.rmtree(Progress.of_tree(self.root).directory)
+        shutil.rmtree(self.root / RECORDS)
         self.assertEqual(suites.read_passes(self.root).keys(), {"first", "second"})
         self.assertEqual(self.run_suites("--all"), self.everything)
 
@@ -344,7 +348,7 @@ class ResumedSuites(Checkout):
 
     def test_a_stopped_run_continues_with_the_test_that_was_running(self) -> None:
         for stop in [signal.SIGINT, signal.SIGKILL]:
-            shutil.rmtree(Progress.of_tree(self.root).directory)
+            shutil.rmtree(self.root / RECORDS, ignore_errors=True)
             (self.root / suites.PASSES).unlink(missing_ok=True)
             (self.root / "target/hang-b").touch()
             fifo = self.root / f"target/{stop.name}"
