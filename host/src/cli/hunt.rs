@@ -473,7 +473,7 @@ fn summary(hunt: &HuntSummary, trial: &Trial) -> String {
         lines.push(format!("  faults not tried: {}; add them with --nemesis", untried.join(", ")));
     }
     if hunt.verdict().is_pass() && runs > 0 {
-        lines.extend(limits::describe(&hunt.reach));
+        lines.push(limits::describe(&hunt.reach));
     }
     let unreached: Vec<_> = hunt.unreached.iter().map(|faults| faults.join(" with ")).collect();
     if !unreached.is_empty() {

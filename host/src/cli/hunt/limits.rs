@@ -7,8 +7,8 @@ use glomers_search::hunt::Reach;
 const MAX_TYPES: usize = 6;
 const MAX_TYPE_LENGTH: usize = 40;
 
-/// The summary's lines about the limits of a hunt.
-pub(super) fn describe(reach: &Reach) -> Vec<String> {
+/// The summary's line about the limits of a hunt.
+pub(super) fn describe(reach: &Reach) -> String {
     let above = |limit_ms: u64, none: &str, some: &str| match limit_ms {
         0 => none.to_owned(),
         _ => format!("{some} {}", length(limit_ms)),
@@ -28,7 +28,7 @@ pub(super) fn describe(reach: &Reach) -> Vec<String> {
         let more = (missed.len() > MAX_TYPES).then(|| format!("or {} other types", missed.len() - MAX_TYPES));
         untried.push(format!("a fault at a single {}", Vec::from_iter(listed.chain(more)).join(", ")));
     }
-    vec![format!("  not tried: {}", untried.join("; "))]
+    format!("  not tried: {}", untried.join("; "))
 }
 
 /// Formats milliseconds in the unit that suits them.
