@@ -34,7 +34,7 @@ pub(super) fn describe(runs: [&Track; 2]) -> Vec<String> {
     let mut lines = vec![format!("the first difference is on {node} at {time}")];
     for (side, name) in NAMES.iter().enumerate() {
         let Some(turn) = first.turns[side] else {
-            lines.push(format!("  {name}: nothing happens on {node}"));
+            lines.push(format!("  {name}: {node} receives and sends nothing"));
             continue;
         };
         let mut event = telling::happened(runs[side], turn);
