@@ -43,13 +43,14 @@ function encodeBlock(text) {
 
 /** @type {(bytes: Uint8Array) => string} Throws if the bytes are not UTF-8. */
 export function decode(bytes) {
-  const parts = [];
+  // `join` would grow a buffer in steps, which can take several times the memory of a large state.
+  let text = '';
   for (let start = 0, end = 0; start < bytes.length; start = end) {
     end = start + BLOCK_LENGTH;
     while ((bytes[end] & 0xc0) === 0x80) end++;
-    parts.push(decodeBlock(bytes.subarray(start, end)));
+    text += decodeBlock(bytes.subarray(start, end));
   }
-  return parts.join('');
+  return text;
 }
 
 /** @type {(bytes: Uint8Array) => string} */
