@@ -202,7 +202,7 @@ impl Round<'_> {
         self.changes.follow(&inputs);
         let Some(tested) = tested.transpose().filter(|_| !self.interrupt.is_pending()) else { return Ok(()) };
         clear_screen();
-        project_test::announce(&task.choice(self.arguments));
+        print_line(&format!("testing {}", task.choice(self.arguments)))?;
         let printed = tested.and_then(|results| task.print(self, results));
         if self.interrupt.is_pending() {
             return Ok(());
