@@ -206,8 +206,12 @@ class Workload:
         """The next operation for a free worker, as `f` and value, or `None` if there is nothing for it now."""
         raise NotImplementedError
 
-    def next_final(self, worker: int, elapsed_ms: int) -> tuple[str, Any] | None:
-        """The same in the final phase; `None` if the worker is done."""
+    def next_final(self, worker: int, elapsed_ms: int) -> tuple[str, Any] | tuple[str, Any, int] | None:
+        """The same in the final phase; `None` if the worker is done.
+
+        An optional third element delays the operation by that many milliseconds. Delay each retry of a refused request, because
+        virtual time does not advance during immediate retries if the test has no latency.
+        """
 
     def begin(self, worker: int, f: str, value: Any) -> Step:
         """A worker begins an operation: one of `next` or `next_final`, or one from a record.

@@ -71,6 +71,15 @@ def _operation(operation: tuple[str, Any]) -> types.Operation:
     raise TypeError('an operation must be a name and a value, as in `"read", None`')
 
 
+def _final_operation(operation: Any) -> client.FinalOperation:
+    match operation:
+        case (f, value, int(delay_ms)) if delay_ms >= 0:
+            return client.FinalOperation(_operation((f, value)), delay_ms)
+        case (_, _, _):
+            raise TypeError("the delay must be a whole number of milliseconds, and not negative")
+    return client.FinalOperation(_operation(operation), 0)
+
+
 def _entry(entry: types.Entry) -> Entry:
     kind = entry.kind.name.lower()
     value, error = json.loads(entry.value), json.loads(entry.error)
@@ -201,8 +210,7 @@ class Client(exports.Client):
         return _ask_if_any(_current.next, _operation, worker, elapsed_ms, _draws)
 
     def next_final(self, worker: int, elapsed_ms: int) -> client.FinalOperation | None:
-        operation = _ask_if_any(_current.next_final, _operation, worker, elapsed_ms)
-        return None if operation is None else client.FinalOperation(operation, 0)
+        return _ask_if_any(_current.next_final, _final_operation, worker, elapsed_ms)
 
     def begin(self, worker: int, operation: types.Operation) -> client.Step:
         return _ask(_current.begin, _step, worker, operation.f, json.loads(operation.value))

@@ -78,6 +78,11 @@ fn a_queue_in_python_accepts_what_is_right_and_catches_what_is_not() {
             "--plugin crooked --set design=read-then-remove --latency 10 --option delivery=at-least-once",
         );
         assert!(!told.contains("came out 2 times"), "{told}");
+        // Some final phases begin without a leader. Immediate retries would then never let virtual time advance.
+        let hunt = "hunt -w queue --plugin objects --nemesis partition,kill --runs 30 --no-report --json";
+        let output = host(place.path(), &hunt.split(' ').collect::<Vec<_>>());
+        let summary: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
+        assert!(summary["verdict"] == "valid" && summary["undecided"] == 0, "{summary}");
     });
 }
 

@@ -26,13 +26,17 @@ class Queue(Workload):
         self.last = 0
         self.is_empty = {}
         """Which workers have found nothing any more in the final phase."""
+        self.refused = set()
+        """The workers whose last request in the final phase got an error."""
 
     def next(self, worker, elapsed_ms, draws):
         return ("enqueue", self.last + 1) if draws.random() < 0.5 else ("dequeue", None)
 
     def next_final(self, worker, elapsed_ms):
         is_done = self.is_empty.setdefault(worker, False) or elapsed_ms > 30_000
-        return None if is_done else ("dequeue", None)
+        delay_ms = 100 if worker in self.refused else 0
+        self.refused.discard(worker)
+        return None if is_done else ("dequeue", None, delay_ms)
 
     def begin(self, worker, f, value):
         if f == "dequeue":
@@ -46,6 +50,7 @@ class Queue(Workload):
     def refuse(self, worker, f, value, code, text):
         if worker in self.is_empty:
             self.is_empty[worker] = code == EMPTY
+            self.refused.add(worker)
 
     def judge(self, history):
         ended = [entry for entry in history if entry.kind != "invoke"]
