@@ -145,17 +145,40 @@ fn a_declared_format_keeps_an_old_file_away(plugins: &[Plugin], undeclared: &Plu
 fn a_trial_start_finds_writes_that_a_version_cannot_read(plugins: &[Plugin]) {
     for design in ["records", "log", "tombstones"] {
         for (change, value) in [("prefix", Some(9)), ("nesting", Some(9)), ("marker", None)] {
-            for forgets in ["yes", "no"] {
+            for (forgets, is_empty) in [("yes", false), ("no", false), ("yes", true), ("no", true)] {
                 let settings = [("design", design), ("change", change), ("forgets", forgets)];
                 let mut store = Store::new(plugins, SwapModel::CURRENT, &settings);
-                store.write(0, Some(5)).write(1, Some(6)).swap(1).write(1, value);
+                // An empty collection does not show at the swap that the plugin stores it.
+                if is_empty {
+                    store.swap(1).write(0, Some(5)).write(1, Some(6)).write(1, value);
+                } else {
+                    store.write(0, Some(5)).write(1, Some(6)).swap(1).write(1, value);
+                }
                 let Poll::Ready(failure) = try_restart(&mut store.driver.node) else {
                     panic!("it cannot fork")
                 };
                 let is_found = matches!(failure, Some(FailedRestart::Loss(text)) if text.contains("alues"));
-                assert_eq!((is_found, store.survives()), (forgets == "yes", forgets == "no"), "{settings:?}");
+                let expected = (forgets == "yes", forgets == "no");
+                assert_eq!((is_found, store.survives()), expected, "{settings:?}, {is_empty}");
             }
         }
+    }
+}
+
+/// No edit of a correct version causes a finding, whether or not the disk had data at the swap.
+fn a_trial_start_accepts_correct_versions(plugins: &[Plugin]) {
+    for seed in 0..60 {
+        let random = &mut ChaCha8Rng::seed_from_u64(seed);
+        let change = if seed % 5 == 0 { "none" } else { CHANGES.choose(random).unwrap() };
+        let (design, edit) = (DESIGNS[seed as usize % 4], *EDITS.choose(random).unwrap());
+        let settings = [("design", design), ("change", change), ("edit", edit)];
+        let mut store = Store::new(plugins, SwapModel::CURRENT, &settings);
+        if seed % 3 == 0 {
+            store.write_some(random);
+        }
+        store.swap(1).write_some(random);
+        assert!(matches!(try_restart(&mut store.driver.node), Poll::Ready(None)), "{seed}, {settings:?}");
+        assert!(store.write_some(random).survives(), "{seed}, {settings:?}");
     }
 }
 
@@ -184,6 +207,7 @@ fn check(language: &Language) {
         &load_text(language, &source.replace("declares", "never")),
     );
     a_trial_start_finds_writes_that_a_version_cannot_read(&plugins);
+    a_trial_start_accepts_correct_versions(&plugins);
     a_cache_may_differ_from_a_restart(&plugins);
     a_conversion_in_init_is_refused(&plugins);
     let mut degraded = 0;

@@ -20,6 +20,14 @@ impl<E: Environment> Core<E> {
         self.staged = self.stages_writes.then(Staged::default);
     }
 
+    /// Stages only these changes, so that a copy reads another disk. The caller must drop them afterwards.
+    pub(in crate::node) fn stage(&mut self, changes: Vec<Change>) -> Option<()> {
+        let mut overlay = Overlay::default();
+        overlay.write(self.environment.disk(&self.id).ok()?.contents(), changes).ok()?;
+        self.staged = Some(Staged { overlay, syncs: Vec::new() });
+        Some(())
+    }
+
     /// Writes the staged changes as one atomic batch, and starts their syncs. Returns whether there were any
     /// changes. `originals` gets the value of each key before its first change.
     pub(in crate::node) fn commit_writes(&mut self, originals: &mut Values) -> bool {

@@ -9,13 +9,13 @@ use serde::{Deserialize, Serialize};
 use super::comparison::Loss;
 use super::restart::restart;
 use super::start_checks::lost;
-use super::trial::{self, Purpose};
+use super::trial::{self, Purpose, Trial};
 use super::verification::list;
 use crate::guest::{Plugin, Saved};
 use crate::node::runner::Runner;
 use crate::node::runner::copies::snapshot;
 use crate::node::swap::background::Background;
-use crate::node::swap::recovery::disk_evidence::compare_writes;
+use crate::node::swap::recovery::disk_evidence::{compare_writes, previous_disk};
 use crate::node::{Environment, Node};
 
 /// What a restart of the running version would do wrong.
@@ -90,20 +90,22 @@ fn restarts_as_before<E: Environment>(Node { runner, swapper, .. }: &mut Node<E>
     Some(lost(&old, &new).into_iter().filter(|it| !it.was_blank).chain(added).next().is_none())
 }
 
-fn failed_restart<E: Environment>(Node { runner, history, .. }: &mut Node<E>) -> Option<FailedRestart> {
+fn failed_restart<E: Environment>(node: &mut Node<E>) -> Option<FailedRestart> {
+    let Node { runner, history, swapper, .. } = node;
     let (plugin, world) = (runner.plugin.clone(), runner.core().present());
     let durable = history.disk_checks.durable.iter().find(|it| it.0 == plugin.version());
-    let paths = durable.map(|it| it.1.clone()).unwrap_or_default();
+    let mut paths = durable.map(|it| it.1.clone()).unwrap_or_default();
+    if let Some(previous) = swapper.fallbacks().last().filter(|_| history.disk_checks.are_required) {
+        paths.extend(durable_on_previous_disk(runner, previous).unwrap_or_default());
+    }
     let purpose = if paths.is_empty() { Purpose::Start } else { Purpose::Recover };
-    let trial = restart(runner, history, &plugin, world, purpose);
+    let mut trial = restart(runner, history, &plugin, world, purpose);
     runner.log_pause(world.now_ns, "to try a restart");
     let is_excused = history.disk_checks.excused == Some(plugin.version());
-    if let Some(failure) = trial.failure.filter(|failure| failure.is_certain || !is_excused) {
+    if let Some(failure) = trial.failure.take_if(|failure| failure.is_certain || !is_excused) {
         return Some(FailedRestart::Crash(failure.reason));
     }
-    let restarted = trial.state.filter(|_| !trial.is_loading)?;
-    let live = runner.with_running_copy(world, |it| snapshot(it).map(|saved| saved.bytes))??;
-    let live = Saved { bytes: live, ..restarted };
+    let (live, restarted) = states(runner, trial)?;
     // A blank field of a record may be left out, but a blank entry of a collection is data.
     let counts = |Loss { path, was_blank, is_dropped, .. }: &Loss| {
         paths
@@ -116,6 +118,28 @@ fn failed_restart<E: Environment>(Node { runner, history, .. }: &mut Node<E>) ->
         revived.map(|it| format!("`{}` returns", glomers_protocol::quote(it.path.trim_start_matches('.'))));
     let differences: Vec<_> = missing.map(|it| it.to_string()).chain(revived).collect();
     (!differences.is_empty()).then(|| FailedRestart::Loss(list(&differences)))
+}
+
+/// The live state, and the state that a trial start has recovered.
+fn states<E: Environment>(runner: &mut Runner<E>, trial: Trial) -> Option<(Saved, Saved)> {
+    let (restarted, world) = (trial.state.filter(|_| !trial.is_loading)?, runner.core().present());
+    let live = runner.with_running_copy(world, |it| snapshot(it).map(|saved| saved.bytes))??;
+    Some((Saved { bytes: live, ..restarted }, restarted))
+}
+
+/// The paths that the running version would recover if `previous` had written the disk since the swap. They include
+/// the collections that were empty at the swap, about which the trial start at that time has shown nothing.
+fn durable_on_previous_disk<E: Environment>(
+    runner: &mut Runner<E>,
+    previous: &Plugin,
+) -> Option<Vec<String>> {
+    let (plugin, world) = (runner.plugin.clone(), runner.core().present());
+    let changes = previous_disk(runner, previous)?;
+    runner.core().stage(changes)?;
+    let trial = trial::trial(runner, &plugin, world, Purpose::Recover);
+    runner.core().staged = None;
+    let (live, restarted) = states(runner, trial)?;
+    Some(durable_paths(runner, &plugin, &live, &restarted))
 }
 
 /// The paths of the state whose values come from the disk, and that a restart recovers exactly.

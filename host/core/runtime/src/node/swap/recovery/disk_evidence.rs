@@ -9,6 +9,7 @@ use rustc_hash::FxHashSet;
 use crate::guest::{Host, Plugin};
 use crate::node::core::Values;
 use crate::node::core::disk_format::DiskFormat;
+use crate::node::disk::Change;
 use crate::node::recorder::{Guide, Import, Kind};
 use crate::node::runner::Runner;
 use crate::node::runner::startup::Step;
@@ -16,6 +17,9 @@ use crate::node::{Environment, Event, Node};
 
 /// The node serves nothing during a replay, so it does not begin one that would take longer than this.
 const MAX_REPLAY_NS: u64 = 10_000_000_000;
+
+/// The same limit for [`previous_disk`], which every upgrade calls several times.
+const MAX_ROUTINE_REPLAY_NS: u64 = 1_000_000_000;
 
 const NOT_REPEATED: &str = "the previous version could not repeat the events since then";
 
@@ -52,31 +56,56 @@ pub fn check<E: Environment>(node: &mut Node<E>, previous: &Plugin) -> Result<()
 /// everything else.
 pub fn compare_writes<E: Environment>(runner: &mut Runner<E>, previous: &Plugin) -> Result<(), String> {
     runner.recording.as_ref().filter(|it| it.work_ns < MAX_REPLAY_NS).ok_or(NOT_REPEATED)?;
-    // A replay borrows the node's host, and with it the tape.
-    let tape = runner.guest.host().tape.as_ref();
-    let recorded = tape.map(|it| (it.imports.clone(), it.originals.clone())).unwrap_or_default();
+    let recorded = recorded(runner);
+    let mut compare = |omitted: &[Vec<u64>], surplus: &mut Vec<Vec<u64>>| {
+        let values = replay(runner, previous, &recorded, omitted, surplus).ok_or(NOT_REPEATED)?;
+        differences(runner, values).next().map_or(Ok(()), |Change { key, .. }| {
+            let key = quote(&String::from_utf8_lossy(&key));
+            Err(format!("the previous version would have written something else (key {key:?})"))
+        })
+    };
     // If the recorded version read the clock or drew a number more often in an event, as a new log line does,
     // then either its first or its last readings were the additional ones.
     let mut surplus = Vec::new();
-    compare_replay(runner, previous, &recorded, &[], &mut surplus).or_else(|doubt| {
+    compare(&[], &mut surplus).or_else(|doubt| {
         let is_ambiguous = surplus.iter().any(|readings| !readings.is_empty());
-        if is_ambiguous {
-            compare_replay(runner, previous, &recorded, &surplus, &mut Vec::new())
-        } else {
-            Err(doubt)
-        }
+        if is_ambiguous { compare(&surplus, &mut Vec::new()) } else { Err(doubt) }
     })
 }
 
-/// Gives the recorded events to `previous`, on the disk as it was at the swap, and compares the result with the
-/// real disk. For each event, it skips the `omitted` readings, and adds the unused ones to `surplus`.
-fn compare_replay<E: Environment>(
+/// The changes that turn the real disk into the one that `previous` makes from the recorded events. Returns `None`
+/// if there are none, or if the replay fails or would take long.
+pub fn previous_disk<E: Environment>(runner: &mut Runner<E>, previous: &Plugin) -> Option<Vec<Change>> {
+    runner.recording.as_ref().filter(|it| it.work_ns < MAX_ROUTINE_REPLAY_NS)?;
+    runner.guest.host().tape.as_ref().filter(|tape| !tape.originals.is_empty())?;
+    let recorded = recorded(runner);
+    let values = replay(runner, previous, &recorded, &[], &mut Vec::new())?;
+    Some(Vec::from_iter(differences(runner, values))).filter(|changes| !changes.is_empty())
+}
+
+/// Copies the recorded imports and the original values of the written keys. A replay borrows the node's host, and
+/// with it the tape.
+fn recorded<E: Environment>(runner: &mut Runner<E>) -> (Vec<Import>, Values) {
+    let tape = runner.guest.host().tape.as_ref();
+    tape.map(|it| (it.imports.clone(), it.originals.clone())).unwrap_or_default()
+}
+
+/// The entries of `values` that the real disk does not have.
+fn differences<E: Environment>(runner: &mut Runner<E>, values: Values) -> impl Iterator<Item = Change> {
+    let changes = values.into_iter().map(|(key, value)| Change { key, value });
+    changes.filter(|it| !matches!(runner.core().disk_read(&it.key), Ok(Ok(value)) if value == it.value))
+}
+
+/// Gives the recorded events to `previous`, on the disk as it was at the swap. Returns the resulting value of each
+/// key that either version wrote. For each event, it skips the `omitted` readings, and adds the unused ones to
+/// `surplus`.
+fn replay<E: Environment>(
     runner: &mut Runner<E>,
     previous: &Plugin,
     (imports, originals): &(Vec<Import>, Values),
     omitted: &[Vec<u64>],
     surplus: &mut Vec<Vec<u64>>,
-) -> Result<(), String> {
+) -> Option<Values> {
     let world = runner.core().present();
     let mut skipped = FxHashSet::default();
     // Returns false for an event that ends a call or a timer which only the recorded version has started.
@@ -95,7 +124,7 @@ fn compare_replay<E: Environment>(
         runner.recording.as_ref().and_then(|it| it.imports.first()).map_or(imports.len(), |it| it.start);
     let mut guide = Guide::default();
     begin(&mut guide, 0..first, &Event::Inspect);
-    let replay = runner.with_guided_instance(previous, world, Some(guide), |runner, instance| {
+    runner.with_guided_instance(previous, world, Some(guide), |runner, instance| {
         let recording = runner.recording.as_deref()?;
         for step in &recording.steps {
             // The writes of `init` do not outlast the next step.
@@ -123,14 +152,6 @@ fn compare_replay<E: Environment>(
             }
         }
         begin(instance.host().tape.as_mut()?.guide.as_mut()?, 0..0, &Event::Inspect);
-        instance.host().core.scratch_disk.take()
-    });
-    let replay = replay.ok_or(NOT_REPEATED)?;
-    let mut values = replay.values.into_iter();
-    let changed =
-        values.find(|(key, value)| !matches!(runner.core().disk_read(key), Ok(Ok(it)) if it == *value));
-    changed.map_or(Ok(()), |(key, _)| {
-        let key = quote(&String::from_utf8_lossy(&key));
-        Err(format!("the previous version would have written something else (key {key:?})"))
+        Some(instance.host().core.scratch_disk.take()?.values)
     })
 }
