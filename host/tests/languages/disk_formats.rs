@@ -165,6 +165,35 @@ fn a_trial_start_finds_writes_that_a_version_cannot_read(plugins: &[Plugin]) {
     }
 }
 
+fn a_trial_start_finds_a_version_that_loads_nothing(plugins: &[Plugin]) {
+    let settings = [("design", "records"), ("change", "none"), ("edit", "blind")];
+    let mut store = Store::new(plugins, SwapModel::CURRENT, &settings);
+    store.swap(1).write(0, Some(5));
+    assert!(matches!(try_restart(&mut store.driver.node), Poll::Ready(Some(FailedRestart::Loss(_)))));
+    assert!(!store.survives());
+}
+
+fn a_change_may_wait_two_seconds_for_its_write(plugins: &[Plugin]) {
+    for (edit, passes) in [("batch", true), ("slow-batch", false)] {
+        for value in [Some(7), None] {
+            let settings = [("design", "records"), ("change", "none"), ("edit", edit)];
+            let mut store = Store::new(plugins, SwapModel::CURRENT, &settings);
+            store.write(0, Some(5)).write(1, Some(6)).swap(1);
+            let request = store.driver.request(json!({"type": "write", "key": "k1", "value": value}));
+            store.driver.pass_ms(12);
+            let disk = store.driver.world().disk.bytes();
+            let Poll::Ready(failure) = try_restart(&mut store.driver.node) else { panic!("it cannot fork") };
+            assert_eq!(failure.is_none(), passes, "{edit}, {value:?}");
+            // Only a copy has run ahead.
+            assert_eq!(store.driver.world().disk.bytes(), disk);
+            store.driver.pass_ms(2500);
+            assert_eq!(store.driver.reply_to(request)["type"], "write_ok");
+            store.acknowledged.insert(1, value);
+            assert!(store.survives(), "{edit}, {value:?}");
+        }
+    }
+}
+
 /// No edit of a correct version causes a finding, whether or not the disk had data at the swap.
 fn a_trial_start_accepts_correct_versions(plugins: &[Plugin]) {
     for seed in 0..60 {
@@ -207,6 +236,8 @@ fn check(language: &Language) {
         &load_text(language, &source.replace("declares", "never")),
     );
     a_trial_start_finds_writes_that_a_version_cannot_read(&plugins);
+    a_trial_start_finds_a_version_that_loads_nothing(&plugins);
+    a_change_may_wait_two_seconds_for_its_write(&plugins);
     a_trial_start_accepts_correct_versions(&plugins);
     a_cache_may_differ_from_a_restart(&plugins);
     a_conversion_in_init_is_refused(&plugins);

@@ -231,7 +231,7 @@ impl Cluster<'_> {
                 note(format_args!("--force accepts a loss on {text}"));
                 continue;
             } else if trial.outcome == UNRECOVERED {
-                text += ". If this is only a cache, or the plugin writes it later, pass --force";
+                text += ". If this is only a cache, or the plugin is meant to restart with another value, pass --force";
             }
             return Ok(Some(Reason::FailingRestart.with(text)));
         }

@@ -111,7 +111,7 @@ func load(glomers.Message) error {
 	if edits("early") {
 		convert()
 	}
-	if is("design", "on-demand") {
+	if is("design", "on-demand") || edits("blind") {
 		return nil
 	}
 	var entries []glomers.DiskEntry
@@ -174,6 +174,13 @@ func write(body request) object {
 	if is("design", "log") {
 		name = fmt.Sprintf("%06d", state.Length)
 		state.Length++
+	}
+	if edits("batch") {
+		apply(body.Key, body.Value)
+		time.Sleep(1500 * time.Millisecond)
+	} else if edits("slow-batch") {
+		apply(body.Key, body.Value)
+		time.Sleep(2500 * time.Millisecond)
 	}
 	if body.Value == nil && is("design", "records") && !changes("marker") {
 		for _, it := range append(prefixes(), prefix()) {

@@ -39,7 +39,7 @@ node.on('init', () => {
   const writes = GENERATION > 0 && !is('change', 'none') ? 2 : 1;
   if (is('declares', 'yes')) node.send('operator', { type: 'declare', disk: { writes, reads: [1, 2] } });
   if (edits('early')) convert();
-  if (is('design', 'on-demand')) return;
+  if (is('design', 'on-demand') || edits('blind')) return;
   const records = prefixes().flatMap((it) => disk.scan(it)).sort(([one], [other]) => one.slice(4).localeCompare(other.slice(4)));
   for (const [, record] of records) apply(record.key, decode(record));
   state.length = is('design', 'log') ? records.length : 0;
@@ -64,6 +64,10 @@ node.on('write', async ({ body: { key, value } }) => {
   if (edits('log')) console.log(Date.now(), crypto.randomUUID());
   const name = is('design', 'log') ? String(state.length++).padStart(6, '0') : key;
   const isRemoved = value === null && is('design', 'records') && !changes('marker');
+  if (edits('batch') || edits('slow-batch')) {
+    apply(key, value);
+    await sleep(edits('batch') ? 1500 : 2500);
+  }
   if (isRemoved) for (const it of new Set([prefix(), ...prefixes()])) disk.remove(it + name);
   else disk.write(prefix() + name, encode(key, value));
   if (!isRemoved && prefix() === 'old/' && readsBoth() && !is('design', 'log')) disk.remove(`new/${name}`);

@@ -20,8 +20,9 @@ impl<E: Environment> Core<E> {
         self.staged = self.stages_writes.then(Staged::default);
     }
 
-    /// Stages only these changes, so that a copy reads another disk. The caller must drop them afterwards.
-    pub(in crate::node) fn stage(&mut self, changes: Vec<Change>) -> Option<()> {
+    /// Stages only these values, so that a copy reads another disk. The caller must drop them afterwards.
+    pub(in crate::node) fn stage(&mut self, values: Values) -> Option<()> {
+        let changes = values.into_iter().map(|(key, value)| Change { key, value }).collect();
         let mut overlay = Overlay::default();
         overlay.write(self.environment.disk(&self.id).ok()?.contents(), changes).ok()?;
         self.staged = Some(Staged { overlay, syncs: Vec::new() });

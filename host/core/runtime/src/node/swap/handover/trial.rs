@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::guest::{Plugin, Saved, Trap};
-use crate::node::core::{Core, VirtualWorld};
+use crate::node::core::{Core, Values, VirtualWorld};
 use crate::node::runner::Runner;
 use crate::node::runner::copies::Instance;
 use crate::node::runner::recorded_outcomes::RecordedOutcomes;
@@ -24,6 +24,10 @@ const HORIZON_NS: u64 = 30_000_000_000;
 /// state is taken then, so that it does not depend on how far the trial gets.
 const QUIET_EVENTS: usize = MIN_EVENTS / 2;
 const QUIET_NS: u64 = 1_000_000_000;
+
+/// A plugin has this much virtual time, and this many events, to write a change of its state to the disk.
+const FLUSH_NS: u64 = 2_000_000_000;
+const FLUSH_EVENTS: usize = 10_000;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Purpose {
@@ -73,6 +77,37 @@ pub(super) fn trial<E: Environment>(
     }
     runner.core().staged = staged;
     trial
+}
+
+/// The state that `plugin` would recover if the disk had these values.
+pub(super) fn recover_with<E: Environment>(
+    runner: &mut Runner<E>,
+    plugin: &Plugin,
+    values: Values,
+) -> Option<Saved> {
+    let world = runner.core().present();
+    runner.core().stage(values)?;
+    let trial = trial(runner, plugin, world, Purpose::Recover);
+    runner.core().staged = None;
+    trial.state.filter(|_| !trial.is_loading)
+}
+
+/// The values that the running plugin would write within [`FLUSH_NS`] if no message arrived.
+pub(super) fn delayed_writes<E: Environment>(runner: &mut Runner<E>) -> Option<Values> {
+    let (world, end_ns) = (runner.core().present(), runner.core().now_ns + FLUSH_NS);
+    // The result leaves a forked copy as JSON, whose maps cannot have these keys.
+    let entries = runner.with_running_copy(world, |copy| {
+        for _ in 0..FLUSH_EVENTS {
+            let core = &mut copy.host().core;
+            core.outbox.clear();
+            core.begin_event();
+            let next = next_reply(core, &mut RecordedOutcomes::default()).or_else(|| next_timer(core));
+            let Some(event) = next.filter(|_| core.now_ns <= end_ns) else { break };
+            event.deliver(copy).ok()?;
+        }
+        Some(Vec::from_iter(copy.host().core.scratch_disk.take()?.values))
+    });
+    entries?.map(Values::from_iter)
 }
 
 fn run_trial<E: Environment>(
@@ -130,11 +165,16 @@ fn run_trial<E: Environment>(
 /// Chooses the next event of a trial restart: a completed sync or a recorded reply, or else the earliest
 /// timer. Returns `None` if the instance is idle, or waits for a reply that was not recorded.
 fn next_event<E>(core: &mut Core<E>, replies: &mut RecordedOutcomes) -> Option<Event<'static>> {
-    let mut open = core.calls.open_calls().into_iter();
-    if let Some(event) = open.find_map(|(call, _)| replies.answer_or_sync(&mut core.calls, call)) {
-        return Some(event);
-    }
-    let timer = *core.calls.timer_ids().first().filter(|_| core.calls.open_calls().is_empty())?;
+    if core.calls.open_calls().is_empty() { next_timer(core) } else { next_reply(core, replies) }
+}
+
+fn next_reply<E>(core: &mut Core<E>, replies: &mut RecordedOutcomes) -> Option<Event<'static>> {
+    core.calls.open_calls().into_iter().find_map(|(call, _)| replies.answer_or_sync(&mut core.calls, call))
+}
+
+/// Advances the virtual time to the earliest timer.
+fn next_timer<E>(core: &mut Core<E>) -> Option<Event<'static>> {
+    let timer = *core.calls.timer_ids().first()?;
     let due_ns = core.calls.timer_deadline_ns(timer)?;
     core.calls.cancel_timer(timer);
     core.world = core.world.map(|world| world.after(due_ns.saturating_sub(core.now_ns)));

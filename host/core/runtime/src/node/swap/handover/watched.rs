@@ -9,13 +9,13 @@ use serde::{Deserialize, Serialize};
 use super::comparison::Loss;
 use super::restart::restart;
 use super::start_checks::lost;
-use super::trial::{self, Purpose, Trial};
+use super::trial::{self, Purpose};
 use super::verification::list;
 use crate::guest::{Plugin, Saved};
 use crate::node::runner::Runner;
 use crate::node::runner::copies::snapshot;
 use crate::node::swap::background::Background;
-use crate::node::swap::recovery::disk_evidence::{compare_writes, previous_disk};
+use crate::node::swap::recovery::disk_evidence::{compare_writes, state_and_disk};
 use crate::node::{Environment, Node};
 
 /// What a restart of the running version would do wrong.
@@ -96,50 +96,46 @@ fn failed_restart<E: Environment>(node: &mut Node<E>) -> Option<FailedRestart> {
     let durable = history.disk_checks.durable.iter().find(|it| it.0 == plugin.version());
     let mut paths = durable.map(|it| it.1.clone()).unwrap_or_default();
     if let Some(previous) = swapper.fallbacks().last().filter(|_| history.disk_checks.are_required) {
-        paths.extend(durable_on_previous_disk(runner, previous).unwrap_or_default());
+        paths.extend(durable_since_swap(runner, previous).unwrap_or_default());
     }
     let purpose = if paths.is_empty() { Purpose::Start } else { Purpose::Recover };
-    let mut trial = restart(runner, history, &plugin, world, purpose);
+    let trial = restart(runner, history, &plugin, world, purpose);
     runner.log_pause(world.now_ns, "to try a restart");
     let is_excused = history.disk_checks.excused == Some(plugin.version());
-    if let Some(failure) = trial.failure.take_if(|failure| failure.is_certain || !is_excused) {
+    if let Some(failure) = trial.failure.filter(|failure| failure.is_certain || !is_excused) {
         return Some(FailedRestart::Crash(failure.reason));
     }
-    let (live, restarted) = states(runner, trial)?;
+    let restarted = trial.state.filter(|_| !trial.is_loading)?;
+    let live = runner.with_running_copy(world, |it| snapshot(it).map(|saved| saved.bytes))??;
+    let live = Saved { bytes: live, ..restarted };
+    let loss = differences(&paths, &live, &restarted)?;
+    // A plugin that writes in batches is always ahead of its disk while clients write.
+    let later = trial::delayed_writes(runner).and_then(|values| trial::recover_with(runner, &plugin, values));
+    later.map_or(Some(loss), |later| differences(&paths, &live, &later)).map(FailedRestart::Loss)
+}
+
+/// Lists the differences within `paths`, if there are any.
+fn differences(paths: &[String], live: &Saved, restarted: &Saved) -> Option<String> {
     // A blank field of a record may be left out, but a blank entry of a collection is data.
     let counts = |Loss { path, was_blank, is_dropped, .. }: &Loss| {
         paths
             .iter()
             .any(|outer| contains(outer, path) && (!was_blank || *is_dropped && parent(path) == outer))
     };
-    let missing = lost(&live, &restarted).into_iter().filter(counts);
-    let revived = lost(&restarted, &live).into_iter().filter(|it| it.is_dropped && counts(it));
+    let missing = lost(live, restarted).into_iter().filter(counts);
+    let revived = lost(restarted, live).into_iter().filter(|it| it.is_dropped && counts(it));
     let revived =
         revived.map(|it| format!("`{}` returns", glomers_protocol::quote(it.path.trim_start_matches('.'))));
     let differences: Vec<_> = missing.map(|it| it.to_string()).chain(revived).collect();
-    (!differences.is_empty()).then(|| FailedRestart::Loss(list(&differences)))
+    (!differences.is_empty()).then(|| list(&differences))
 }
 
-/// The live state, and the state that a trial start has recovered.
-fn states<E: Environment>(runner: &mut Runner<E>, trial: Trial) -> Option<(Saved, Saved)> {
-    let (restarted, world) = (trial.state.filter(|_| !trial.is_loading)?, runner.core().present());
-    let live = runner.with_running_copy(world, |it| snapshot(it).map(|saved| saved.bytes))??;
-    Some((Saved { bytes: live, ..restarted }, restarted))
-}
-
-/// The paths that the running version would recover if `previous` had written the disk since the swap. They include
-/// the collections that were empty at the swap, about which the trial start at that time has shown nothing.
-fn durable_on_previous_disk<E: Environment>(
-    runner: &mut Runner<E>,
-    previous: &Plugin,
-) -> Option<Vec<String>> {
-    let (plugin, world) = (runner.plugin.clone(), runner.core().present());
-    let changes = previous_disk(runner, previous)?;
-    runner.core().stage(changes)?;
-    let trial = trial::trial(runner, &plugin, world, Purpose::Recover);
-    runner.core().staged = None;
-    let (live, restarted) = states(runner, trial)?;
-    Some(durable_paths(runner, &plugin, &live, &restarted))
+/// The paths that `previous` would recover exactly if it had handled the events since the swap. They include the
+/// collections that were empty at the swap, about which the trial start at that time has shown nothing.
+fn durable_since_swap<E: Environment>(runner: &mut Runner<E>, previous: &Plugin) -> Option<Vec<String>> {
+    let (live, values) = state_and_disk(runner, previous)?;
+    let restarted = trial::recover_with(runner, previous, values)?;
+    Some(durable_paths(runner, previous, &live, &restarted))
 }
 
 /// The paths of the state whose values come from the disk, and that a restart recovers exactly.

@@ -6,19 +6,19 @@ use std::ops::Range;
 use glomers_protocol::quote;
 use rustc_hash::FxHashSet;
 
-use crate::guest::{Host, Plugin};
+use crate::guest::{Host, Plugin, Saved};
 use crate::node::core::Values;
 use crate::node::core::disk_format::DiskFormat;
-use crate::node::disk::Change;
 use crate::node::recorder::{Guide, Import, Kind};
 use crate::node::runner::Runner;
+use crate::node::runner::copies::{Instance, snapshot};
 use crate::node::runner::startup::Step;
 use crate::node::{Environment, Event, Node};
 
 /// The node serves nothing during a replay, so it does not begin one that would take longer than this.
 const MAX_REPLAY_NS: u64 = 10_000_000_000;
 
-/// The same limit for [`previous_disk`], which every upgrade calls several times.
+/// The same limit for [`state_and_disk`], which every upgrade calls several times.
 const MAX_ROUTINE_REPLAY_NS: u64 = 1_000_000_000;
 
 const NOT_REPEATED: &str = "the previous version could not repeat the events since then";
@@ -58,8 +58,12 @@ pub fn compare_writes<E: Environment>(runner: &mut Runner<E>, previous: &Plugin)
     runner.recording.as_ref().filter(|it| it.work_ns < MAX_REPLAY_NS).ok_or(NOT_REPEATED)?;
     let recorded = recorded(runner);
     let mut compare = |omitted: &[Vec<u64>], surplus: &mut Vec<Vec<u64>>| {
-        let values = replay(runner, previous, &recorded, omitted, surplus).ok_or(NOT_REPEATED)?;
-        differences(runner, values).next().map_or(Ok(()), |Change { key, .. }| {
+        let ((), values) =
+            replay(runner, previous, &recorded, omitted, surplus, |_| ()).ok_or(NOT_REPEATED)?;
+        let mut values = values.into_iter();
+        let changed =
+            values.find(|(key, value)| !matches!(runner.core().disk_read(key), Ok(Ok(it)) if it == *value));
+        changed.map_or(Ok(()), |(key, _)| {
             let key = quote(&String::from_utf8_lossy(&key));
             Err(format!("the previous version would have written something else (key {key:?})"))
         })
@@ -73,14 +77,14 @@ pub fn compare_writes<E: Environment>(runner: &mut Runner<E>, previous: &Plugin)
     })
 }
 
-/// The changes that turn the real disk into the one that `previous` makes from the recorded events. Returns `None`
-/// if there are none, or if the replay fails or would take long.
-pub fn previous_disk<E: Environment>(runner: &mut Runner<E>, previous: &Plugin) -> Option<Vec<Change>> {
+/// The state and the disk that `previous` makes from the recorded events. Returns `None` if the running version has
+/// not written, or if the replay fails or would take long.
+pub fn state_and_disk<E: Environment>(runner: &mut Runner<E>, previous: &Plugin) -> Option<(Saved, Values)> {
     runner.recording.as_ref().filter(|it| it.work_ns < MAX_ROUTINE_REPLAY_NS)?;
     runner.guest.host().tape.as_ref().filter(|tape| !tape.originals.is_empty())?;
     let recorded = recorded(runner);
-    let values = replay(runner, previous, &recorded, &[], &mut Vec::new())?;
-    Some(Vec::from_iter(differences(runner, values))).filter(|changes| !changes.is_empty())
+    let (state, values) = replay(runner, previous, &recorded, &[], &mut Vec::new(), snapshot)?;
+    Some((state?, values))
 }
 
 /// Copies the recorded imports and the original values of the written keys. A replay borrows the node's host, and
@@ -90,22 +94,17 @@ fn recorded<E: Environment>(runner: &mut Runner<E>) -> (Vec<Import>, Values) {
     tape.map(|it| (it.imports.clone(), it.originals.clone())).unwrap_or_default()
 }
 
-/// The entries of `values` that the real disk does not have.
-fn differences<E: Environment>(runner: &mut Runner<E>, values: Values) -> impl Iterator<Item = Change> {
-    let changes = values.into_iter().map(|(key, value)| Change { key, value });
-    changes.filter(|it| !matches!(runner.core().disk_read(&it.key), Ok(Ok(value)) if value == it.value))
-}
-
-/// Gives the recorded events to `previous`, on the disk as it was at the swap. Returns the resulting value of each
-/// key that either version wrote. For each event, it skips the `omitted` readings, and adds the unused ones to
-/// `surplus`.
-fn replay<E: Environment>(
+/// Gives the recorded events to `previous`, on the disk as it was at the swap. Returns the result of `inspect`,
+/// and the final value of each key that either version wrote. For each event, it skips the `omitted` readings, and
+/// adds the unused ones to `surplus`.
+fn replay<E: Environment, T>(
     runner: &mut Runner<E>,
     previous: &Plugin,
     (imports, originals): &(Vec<Import>, Values),
     omitted: &[Vec<u64>],
     surplus: &mut Vec<Vec<u64>>,
-) -> Option<Values> {
+    inspect: impl FnOnce(&mut Instance<E>) -> T,
+) -> Option<(T, Values)> {
     let world = runner.core().present();
     let mut skipped = FxHashSet::default();
     // Returns false for an event that ends a call or a timer which only the recorded version has started.
@@ -152,6 +151,6 @@ fn replay<E: Environment>(
             }
         }
         begin(instance.host().tape.as_mut()?.guide.as_mut()?, 0..0, &Event::Inspect);
-        Some(instance.host().core.scratch_disk.take()?.values)
+        Some((inspect(instance), instance.host().core.scratch_disk.take()?.values))
     })
 }
