@@ -55,15 +55,15 @@ impl Grading {
 impl Task for Grading {
     type Results = Summary;
 
-    fn choice(&self, _: &Arguments) -> String {
+    fn choice(&self, _: &Arguments) -> Option<String> {
         let mut ids = Vec::from_iter(self.challenges.iter().map(|challenge| challenge.id));
         ids.sort_unstable();
         ids.dedup();
-        match ids[..] {
+        Some(match ids[..] {
             [] => "every challenge that has a solution".to_owned(),
             [id] => format!("challenge {id}"),
             _ => format!("challenges {}", ids.join(", ")),
-        }
+        })
     }
 
     fn locate(&mut self, _: &Arguments) -> (PathBuf, Vec<PathBuf>) {

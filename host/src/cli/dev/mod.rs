@@ -142,8 +142,8 @@ fn plugins_of_repository(arguments: &Arguments) -> Vec<PathBuf> {
 trait Task {
     type Results;
 
-    /// Says what is tested.
-    fn choice(&self, arguments: &Arguments) -> String;
+    /// Says what is tested, unless the command line says that already.
+    fn choice(&self, arguments: &Arguments) -> Option<String>;
 
     /// The source directory, and any other files to watch.
     fn locate(&mut self, arguments: &Arguments) -> (PathBuf, Vec<PathBuf>);
@@ -202,7 +202,9 @@ impl Round<'_> {
         self.changes.follow(&inputs);
         let Some(tested) = tested.transpose().filter(|_| !self.interrupt.is_pending()) else { return Ok(()) };
         clear_screen();
-        print_line(&format!("testing {}", task.choice(self.arguments)))?;
+        if let Some(choice) = task.choice(self.arguments) {
+            print_line(&format!("testing {choice}"))?;
+        }
         let printed = tested.and_then(|results| task.print(self, results));
         if self.interrupt.is_pending() {
             return Ok(());

@@ -49,14 +49,17 @@ impl TestList {
 impl Task for TestList {
     type Results = Results;
 
-    fn choice(&self, arguments: &Arguments) -> String {
+    fn choice(&self, arguments: &Arguments) -> Option<String> {
+        if arguments.program.is_some() || arguments.path.as_os_str() != "." {
+            return None;
+        }
         let tests = match arguments.workloads.join(", ") {
             names if names.is_empty() => {
                 format!("the tests in {}", from_here(&self.dir.join(project_file::NAME)))
             }
             names => format!("the workload {names}"),
         };
-        format!("{} with {tests}", self.subject.name)
+        Some(format!("{} with {tests}", self.subject.name))
     }
 
     fn locate(&mut self, arguments: &Arguments) -> (PathBuf, Vec<PathBuf>) {
