@@ -26,21 +26,31 @@ fn expect_only_peer_reply(node: &mut Node) {
     node.expect(r#"{"src":"n1","dest":"n2","body":{"in_reply_to":7}}"#);
 }
 
+/// Adds up the warnings about dropped replies. The node logs one for each write, and a slow batch has several writes.
+fn dropped_replies(log: &str) -> u64 {
+    let warnings = log.lines().filter(|line| line.contains(" that a pause, "));
+    warnings
+        .map(|line| line.split_once("dropped ").unwrap().1.split(' ').next().unwrap().parse::<u64>().unwrap())
+        .sum()
+}
+
 #[test]
 fn requests_that_waited_through_a_long_pause_get_no_reply_and_later_ones_do() {
+    const SLOW_REPLY: &str = r#"{"script":[{"do":"compute","ms":10},{"do":"reply","body":"{}"}]}"#;
     // Without a timer the node blocks in `read`, and with one in `poll`.
-    for has_timer in [false, true] {
+    for (has_timer, body) in [(false, REPLY), (true, REPLY), (false, SLOW_REPLY)] {
         let mut node = Node::initialised("puppet", &["--request-timeout", "1s"]);
         if has_timer {
             node.script(r#"{"do":"set_timer","after_ms":1000000}"#);
             node.hear();
         }
         expect_only_peer_reply(&mut node);
-        pause(&mut node, 1000, 3, REPLY);
+        pause(&mut node, 1000, 3, body);
         expect_only_peer_reply(&mut node);
-        node.expect_logged("dropped 3 replies that a pause");
         node.request(100, REPLY);
         node.expect_reply(r#"{"in_reply_to":100}"#);
+        let log = node.finish().stderr;
+        assert_eq!(dropped_replies(&log), 3, "{log}");
     }
 }
 
