@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use glomers_test_support::process::output;
 use glomers_toolchains::component_of;
 
 use super::Repository;
@@ -144,12 +145,34 @@ fn a_moved_member_stays_in_its_workspace() {
     place.rename("03-broadcast", "nodes/03-broadcast");
     place.run("", "new .");
     let mut cargo = place.command(env!("CARGO"), "nodes/03-broadcast");
-    let listed =
-        glomers_test_support::process::output(cargo.args(["metadata", "--no-deps", "--format-version=1"]));
+    let listed = output(cargo.args(["metadata", "--no-deps", "--format-version=1"]));
     assert!(listed.status.success(), "{listed:?}");
     assert!(
         component_of(&place.path("nodes/03-broadcast"))
             .unwrap()
             .ends_with("03-broadcast/plugins/03-broadcast.wasm")
     );
+}
+
+#[test]
+fn a_new_member_needs_a_name_that_its_workspace_lacks() {
+    let place = Repository::new("echo");
+    place.write("Cargo.toml", "[workspace]\n");
+    let new =
+        |path: &str| output(place.host("", &format!("new {path} --lang rust")).env("CARGO", env!("CARGO")));
+    for name in ["counter", "3c"] {
+        assert!(new(&format!("a/{name}")).status.success());
+        let manifest = fs::read(place.path("Cargo.toml")).unwrap();
+        let refused = new(&format!("b/{name}"));
+        let message = String::from_utf8(refused.stderr).unwrap();
+        assert!(
+            !refused.status.success() && message.contains(&format!("in a/{name} is already")),
+            "{message}"
+        );
+        assert!(!place.path("b").exists() && fs::read(place.path("Cargo.toml")).unwrap() == manifest);
+    }
+    assert!(new("b/g-counter").status.success());
+    let listed =
+        output(place.command(env!("CARGO"), "").args(["metadata", "--no-deps", "--format-version=1"]));
+    assert!(listed.status.success(), "{listed:?}");
 }

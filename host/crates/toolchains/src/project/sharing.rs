@@ -8,13 +8,14 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use glomers_protocol::{HOST, diagnostics, repository};
 
 use super::adoption::{self, relative};
 use super::checksums::LIST;
 use super::go_manifest::append_lines;
 use super::{sdk_of, write_directory};
+use crate::cargo_metadata::Metadata;
 use crate::files::{self, File, from_here};
 use crate::language::{Language, Packaging};
 use crate::vendored_sdk::SDK_DIR;
@@ -77,6 +78,7 @@ pub(super) fn write(dir: &Path, language: &Language, mut files: Vec<File>) -> Re
     if language.name == "rust"
         && let Some(workspace) = project.root_with(cargo::is_workspace)
     {
+        ensure_unique_name(&project.dir, &workspace)?;
         let copy = sdk_of(&workspace, language).or(shared).unwrap_or(workspace.join(SHARED).join(folder));
         return project.join_workspace(&workspace, &copy);
     }
@@ -92,6 +94,22 @@ pub(super) fn write(dir: &Path, language: &Language, mut files: Vec<File>) -> Re
             write_directory(dir, project.files.into_iter().chain(sdk).collect())
         }
     }
+}
+
+/// Fails if a member of `workspace` has the name of the new plugin in `dir`, because Cargo would then build no
+/// member. The check passes if Cargo cannot list the members.
+fn ensure_unique_name(dir: &Path, workspace: &Path) -> Result<()> {
+    let Ok(Ok(metadata)) = Metadata::of_workspace(workspace) else { return Ok(()) };
+    for member in metadata.packages.iter().filter_map(|package| package.manifest_path.parent()) {
+        let name = cargo::plugin_name(member)?;
+        ensure!(
+            !dir.ends_with(&name),
+            "the crate in {} is already named {name}, and a Cargo workspace needs unique names; \
+             choose another name",
+            from_here(member)
+        );
+    }
+    Ok(())
 }
 
 /// Returns the absolute path of a directory that does not exist yet, with symbolic links resolved.
