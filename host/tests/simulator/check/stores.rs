@@ -142,3 +142,20 @@ fn history_edn_gives_the_results_of_the_run() {
         assert_eq!(run.file("history.edn"), edn);
     }
 }
+
+#[test]
+fn history_txt_has_the_columns_of_each_record() {
+    let run = test(
+        "-w lin-kv --plugin lin-kv --node-count 3 --concurrency 2n --time-limit 10 --nemesis partition \
+         --nemesis-interval 2 --seed 1 --no-report",
+    );
+    let (edn, text) = (run.file("history.edn"), run.file("history.txt"));
+    assert!(edn.contains(":error ") && edn.contains(":process :nemesis"), "{edn}");
+    assert_eq!(text.lines().count(), edn.lines().count());
+    for (row, record) in text.lines().zip(edn.lines()) {
+        let fields = Value::from_edn(record).unwrap();
+        let expected = ["process", "type", "f", "value", "error"].map(|name| fields.get(name).cloned());
+        let columns: Vec<_> = row.split('\t').map(|column| Value::from_edn(column).unwrap()).collect();
+        assert_eq!(columns, expected.into_iter().flatten().collect::<Vec<_>>(), "{row}");
+    }
+}

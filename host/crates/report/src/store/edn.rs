@@ -5,6 +5,7 @@
 use std::fmt::Write as _;
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
+use std::ops::Range;
 use std::path::Path;
 
 use glomers_checker::history::{History, Op, Process, Value, is_transaction};
@@ -73,48 +74,48 @@ pub fn write_history(folder: &Path, history: &History) -> io::Result<()> {
 
 /// Writes `history.edn` and `history.txt`, unless the history exceeds `MAX_RECORDS` or `MAX_HISTORY_BYTES`.
 pub(super) fn write_short_history(folder: &Path, history: &History) -> io::Result<()> {
-    let mut text = String::new();
+    let (mut records, mut rows) = (String::new(), String::new());
     let is_short = history.len() <= MAX_RECORDS
         && history.each().all(|op| {
-            write_op(&mut text, &op);
-            text.len() <= MAX_HISTORY_BYTES
+            let columns = write_op(&mut records, &op);
+            for (index, column) in columns.into_iter().flatten().enumerate() {
+                rows.push_str(if index == 0 { "" } else { "\t" });
+                rows.push_str(&records[column]);
+            }
+            rows.push('\n');
+            records.len() <= MAX_HISTORY_BYTES
         });
     if !is_short {
         return Ok(());
     }
-    fs::write(folder.join(HISTORY), &text)?;
-    text.clear();
-    history.each().for_each(|op| write_columns(&mut text, &op));
-    fs::write(folder.join(TEXT_HISTORY), text)
+    fs::write(folder.join(HISTORY), records)?;
+    fs::write(folder.join(TEXT_HISTORY), rows)
 }
 
-fn write_columns(out: &mut String, op: &Op) {
+/// Appends a record of `history.edn`. Returns the positions in `out` of the columns of `history.txt`, so that no
+/// value is formatted twice.
+fn write_op(out: &mut String, op: &Op) -> [Option<Range<usize>>; 5] {
+    let _ = write!(out, "{{:index {}, :time {}", op.index, op.time_ns);
     let colon = if op.process == Process::Nemesis { ":" } else { "" };
-    let _ = write!(out, "{colon}{}\t:{}", op.process, op.kind.as_str());
-    let (f, value, error) =
-        (keyword(&(*op.f).into()), value_with_keywords(op), op.error.as_deref().map(tagged));
-    for column in [&f, value.as_ref().unwrap_or(&op.value)].into_iter().chain(&error) {
-        out.push('\t');
-        write_value(out, column);
-    }
-    out.push('\n');
+    let kind = write_field(out, "type", |out| out.extend([":", op.kind.as_str()]));
+    let process = write_field(out, "process", |out| _ = write!(out, "{colon}{}", op.process));
+    let mut field = |name: &str, value: &Value| write_field(out, name, |out| write_value(out, value));
+    let f = field("f", &keyword(&(*op.f).into()));
+    let value = field("value", value_with_keywords(op).as_ref().unwrap_or(&op.value));
+    let error = op.error.as_ref().map(|error| field("error", &tagged(error)));
+    op.exception.iter().for_each(|text| _ = field("exception", &(**text).into()));
+    let flags = [("final?", op.is_final), ("seek-to-beginning?", op.seek_to_beginning)];
+    flags.into_iter().filter(|(_, is_set)| *is_set).for_each(|(name, _)| _ = field(name, &true.into()));
+    out.push_str("}\n");
+    [Some(process), Some(kind), Some(f), Some(value), error]
 }
 
-fn write_op(out: &mut String, op: &Op) {
-    let _ =
-        write!(out, "{{:index {}, :time {}, :type :{}, :process ", op.index, op.time_ns, op.kind.as_str());
-    let _ = write!(out, "{}{}", if op.process == Process::Nemesis { ":" } else { "" }, op.process);
-    let mut field = |name: &str, value: &Value| {
-        let _ = write!(out, ", :{name} ");
-        write_value(out, value);
-    };
-    field("f", &keyword(&(*op.f).into()));
-    field("value", value_with_keywords(op).as_ref().unwrap_or(&op.value));
-    op.error.iter().for_each(|error| field("error", &tagged(error)));
-    op.exception.iter().for_each(|text| field("exception", &(**text).into()));
-    let flags = [("final?", op.is_final), ("seek-to-beginning?", op.seek_to_beginning)];
-    flags.into_iter().filter(|(_, is_set)| *is_set).for_each(|(name, _)| field(name, &true.into()));
-    out.push_str("}\n");
+/// Appends a field to a record, and returns the position of its value.
+fn write_field(out: &mut String, name: &str, write: impl FnOnce(&mut String)) -> Range<usize> {
+    out.extend([", :", name, " "]);
+    let start = out.len();
+    write(out);
+    start..out.len()
 }
 
 /// Converts an operation's value to use EDN keywords where Maelstrom does. Returns `None` if no conversion is
