@@ -22,6 +22,7 @@ use super::terminal::note_details;
 pub(super) struct ProjectTest {
     pub challenge: Option<&'static Challenge>,
     pub flags: Arguments,
+    solution: Option<Solution>,
 }
 
 impl ProjectTest {
@@ -29,6 +30,7 @@ impl ProjectTest {
         ProjectTest {
             challenge: Some(challenge),
             flags: Arguments::from(&project::main_test(challenge, solution)),
+            solution: Some(solution.clone()),
         }
     }
 
@@ -66,7 +68,7 @@ pub(super) fn choices(directory: &Path) -> Result<Vec<ProjectTest>> {
                 true => flags.plugin = Some(as_argument(directory)),
                 false => flags.program = Some(directory.to_owned()),
             }
-            return Ok(vec![ProjectTest { challenge: None, flags }]);
+            return Ok(vec![ProjectTest { challenge: None, flags, solution: None }]);
         }
     }
     Ok(project::pinned(directory)?
@@ -158,9 +160,10 @@ pub(super) fn has_nodes(spec: &TestSpec) -> bool {
 }
 
 /// Completes typed flags with the project's test, if they name a challenge or no code, and prints that choice.
+/// Runs the `build` command of a pinned solution.
 pub(super) fn complete(typed: &Arguments, command: Command) -> Result<Arguments> {
     let Some(test) = choose(typed, command)? else { return with_server_above(typed) };
-    let (title, ProjectTest { challenge, flags: project }) = (test.title(), test);
+    let (title, ProjectTest { challenge, flags: project, solution }) = (test.title(), test);
     let mut flags = typed.clone();
     if !typed.has_code() {
         (flags.plugin, flags.program, flags.bin) =
@@ -190,6 +193,9 @@ pub(super) fn complete(typed: &Arguments, command: Command) -> Result<Arguments>
     if !typed.quiet && !typed.json {
         let part = if is_other { "the code of " } else { "" };
         announce(&format!("{part}{title}: {}", flags.replay_flags()));
+    }
+    if let Some(solution) = solution {
+        solution.run_build_command(&flags)?;
     }
     Ok(flags)
 }

@@ -108,10 +108,16 @@ impl Solution {
     /// Builds and compiles the solution, so that its tests only have to load it. Errors suggest commands with
     /// the flags of `challenge`.
     pub(crate) fn build(&self, challenge: &Challenge, frontend: &dyn Frontend) -> Result<()> {
-        if let Solution::Command { build: Some(line), directory, .. } = self {
-            run_build(line, directory, frontend.loader())?;
-        }
+        self.run_build_command(frontend.loader())?;
         self.test(challenge.spec()).plan(frontend).map(drop)
+    }
+
+    /// Runs the `build` command of a pin in `host.toml`, if the solution has one.
+    pub fn run_build_command(&self, loader: &dyn Loader) -> Result<()> {
+        match self {
+            Solution::Command { build: Some(line), directory, .. } => run_build(line, directory, loader),
+            _ => Ok(()),
+        }
     }
 
     /// Whether both solutions run the same code with the same features, whatever their arguments. A directory

@@ -1,5 +1,7 @@
 //! The simulator's commands build a name or a directory, and use a component as it is.
 
+use glomers_test_support::host_executable;
+use glomers_test_support::plugins::plugin;
 use glomers_test_support::process::output;
 
 use super::{Repository, source};
@@ -45,7 +47,7 @@ fn no_command_runs_the_previous_build_after_a_compile_error() {
         &format!("{TEST} --plugin . --seeds 2"),
         &format!("{TEST} --plugin . --real-time"),
         &format!("{TEST} --plugin broadcast --nemesis swap=."),
-        &format!("{TEST} --bin {} -- --plugin echo", glomers_test_support::host_executable()),
+        &format!("{TEST} --bin {} -- --plugin echo", host_executable()),
         "hunt -w echo --runs 1 --plugin .",
         "challenges 1 --plugin echo",
         "challenges 1 --plugin .",
@@ -98,11 +100,7 @@ fn a_component_is_used_as_it_is_and_the_last_line_says_if_it_is_stale() {
     repository.save(WRONG);
     for command in commands {
         let script = format!("\"$0\" {command} --plugin plugins/echo.wasm 2>&1");
-        let run = output(repository.command("sh", "echo").args([
-            "-c",
-            &script,
-            glomers_test_support::host_executable(),
-        ]));
+        let run = output(repository.command("sh", "echo").args(["-c", &script, host_executable()]));
         let text = String::from_utf8(run.stdout).unwrap();
         assert!(
             run.status.success() && text.lines().last().unwrap().contains(OLD_BUILD),
@@ -173,4 +171,21 @@ fn a_directory_that_is_not_a_plugins_is_refused() {
     let repository = Repository::new("echo");
     let (status, text) = repository.run("echo", &format!("{TEST} --plugin ./src"));
     assert!(status == 254 && text.contains("src is not a plugin directory"), "{text}");
+}
+
+#[test]
+fn the_test_of_a_pinned_command_runs_its_build_first() {
+    let repository = Repository::new("echo");
+    let node = |name: &str| format!("exec '{}' --plugin '{}'", host_executable(), plugin(name).display());
+    repository
+        .write("native/host.toml", "[challenges]\n1 = { command = 'sh built', build = 'cp source built' }");
+    let test = || repository.run("native", "test --time-limit 1 --rate 20");
+    for (source, is_valid) in [(node("echo"), true), ("exit 1".to_owned(), false)] {
+        repository.write("native/source", &source);
+        let (status, text) = test();
+        assert_eq!(status == 0, is_valid, "{text}");
+    }
+    std::fs::remove_file(repository.path("native/source")).unwrap();
+    let (status, text) = test();
+    assert!(status != 0 && text.contains("the build command `cp source built` failed"), "{text}");
 }
