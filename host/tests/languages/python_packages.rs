@@ -35,6 +35,12 @@ for name in "sourced", "unused", "local", "needy":
     (tree / "backend.py").write_text(f"{WHEEL}\nopen('{here}/ran-{name}', 'w')\n"
         f"def build_wheel(directory, *_, **__): return wheel(directory, '{name}', '{name}', '', {needs!r})")
     with tarfile.open(f"{name}-1.tar.gz", "w:gz") as archive: archive.add(tree, f"{name}-1")
+for place, name in ("old", "marked"), ("new", "marked"), ("fork", "inner"):
+    tree = pathlib.Path(place, name); tree.mkdir(parents=True)
+    text = f"origin = '{place}'"
+    (tree / f"{name}.py").write_text(text)
+    (tree / "pyproject.toml").write_text(pathlib.Path("local/pyproject.toml").read_text())
+    (tree / "backend.py").write_text(f"{WHEEL}\ndef build_wheel(directory, *_, **__): return wheel(directory, '{name}', '{name}', {text!r})")
 wheel(".", "outer", "outer", "import inner", "Requires-Dist: inner\n")
 wheel(".", "inner", "inner")
 wheel(".", "spare", "spare")
@@ -121,6 +127,31 @@ fn only_the_providers_of_imports_are_installed_and_a_build_comes_last() {
             has_passed && text.contains("inner 1") && !place.path().join("ran-unused").exists(),
             "{text}"
         );
+
+        for (list, check, builds) in [
+            (
+                "../old/marked ; python_version < '3'\n../new/marked ; python_version >= '3'",
+                "import marked\nassert marked.origin == 'new'",
+                0,
+            ),
+            (
+                "../old/marked ; python_version >= '3'\n../new/marked ; python_version < '3'",
+                "import marked\nassert marked.origin == 'old'",
+                0,
+            ),
+            ("outer\n../fork/inner", "import outer\nassert outer.inner.origin == 'fork'", 1),
+            (
+                "outer\n../fork/inner ; python_version < '3'",
+                "import outer\nassert not hasattr(outer.inner, 'origin')",
+                0,
+            ),
+        ] {
+            fs::write(project.join("requirements.txt"), format!("--no-index\n--find-links ..\n{list}\n"))
+                .unwrap();
+            fs::write(project.join("echo.py"), format!("{check}\n{ECHO}")).unwrap();
+            let (has_passed, text) = shell(&project, test);
+            assert!(has_passed && text.matches("runs its code").count() == builds, "{list}: {text}");
+        }
 
         let project = place.path().join("project-1");
         fs::write(project.join("echo.py"), format!("import outer\nopen('more.txt')\n{ECHO}")).unwrap();

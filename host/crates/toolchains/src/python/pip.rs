@@ -18,14 +18,28 @@ const INSTALL: &str = "install --quiet --disable-pip-version-check --no-input --
 /// The flags with which pip takes only wheels for that version.
 const ONLY_WHEELS: [&str; 3] = ["--python-version", VERSION, "--only-binary=:all:"];
 
+/// The Python installation of componentize-py, which provides pip.
+fn python(tool: &Found) -> Command {
+    let python = tool.program().with_file_name("python3");
+    Command::new(if python.is_file() { &python } else { Path::new("python3") })
+}
+
+/// Whether pip would install a requirement with this environment marker. False if the marker cannot be evaluated.
+pub(crate) fn marker_holds(tool: &Found, marker: &str) -> bool {
+    // The first statement removes the working directory from the module search path.
+    const SCRIPT: &str = "import sys; sys.path = [it for it in sys.path if it]\n\
+        from pip._vendor.packaging.markers import Marker\n\
+        sys.exit(not Marker(sys.argv[1].strip()).evaluate())";
+    matches!(run(python(tool).args(["-c", SCRIPT, marker])), Ok(Ok(_)))
+}
+
 /// The command that installs into `target`: either wheels for the guest, or anything for this machine's Python.
 fn command(directory: &Path, tool: &Found, target: &Path, for_guest: bool) -> Result<Command> {
     // Python puts a script's directory on the module search path. Write the script that starts pip to the
     // cache directory, so that the project's modules cannot shadow pip's imports.
     let script = target.with_file_name("run_pip.py");
     files::update(&script, include_bytes!("run_pip.py"))?;
-    let python = tool.program().with_file_name("python3");
-    let mut pip = Command::new(if python.is_file() { &python } else { Path::new("python3") });
+    let mut pip = python(tool);
     pip.arg(script).args(INSTALL.split(' ')).args(ONLY_WHEELS.iter().filter(|_| for_guest));
     pip.arg("--target").arg(target).current_dir(directory);
     Ok(pip)

@@ -88,7 +88,8 @@ impl<'a> Installer<'a> {
             let root = match (step, &entry.origin) {
                 (Step::Link, Origin::Directory(path)) => [path.join("src"), path.clone()]
                     .into_iter()
-                    .find(|it| missing.is_provided_by(&modules_in(it))),
+                    .find(|it| missing.is_provided_by(&modules_in(it)))
+                    .filter(|_| entry.marker().is_none_or(|it| pip::marker_holds(self.tool, it))),
                 _ if self.failed.contains(&(index, step == Step::Build)) => continue,
                 (Step::Build, _) if has_wheel => continue,
                 _ => self.install(index, step == Step::Build, missing).unwrap_or_else(|error| {
@@ -139,7 +140,7 @@ impl<'a> Installer<'a> {
                 directory,
                 self.tool,
                 &target,
-                [lines, self.requirements.constraints()],
+                [lines, self.requirements.constraints(index)],
                 may_build,
             )?;
             let modules = modules_in(&target);

@@ -89,18 +89,34 @@ impl Requirements {
         }
     }
 
-    /// The versions that the file demands, for the packages that one of its entries depends on.
-    pub fn constraints(&self) -> Vec<String> {
+    /// The versions and local directories that the file demands, for the packages that the entry at `index`
+    /// depends on.
+    pub fn constraints(&self, index: usize) -> Vec<String> {
         let is_plain = |it: &&Requirement| it.origin == Origin::Index && !it.line.contains(" --");
         let without_extras = |it: &Requirement| match (it.line.split_once('['), it.line.split_once(']')) {
             (Some((name, _)), Some((_, rest))) => format!("{name}{rest}"),
             _ => it.line.clone(),
         };
-        self.entries.iter().filter(is_plain).map(without_extras).collect()
+        let others = self.entries.iter().filter(|it| it.origin != self.entries[index].origin);
+        let versions = self.entries.iter().filter(is_plain).map(without_extras);
+        versions.chain(others.filter_map(Requirement::directory_constraint)).collect()
     }
 }
 
 impl Requirement {
+    /// The condition after the semicolon.
+    pub fn marker(&self) -> Option<&str> {
+        Some(self.line.split_once(';')?.1)
+    }
+
+    /// The constraint that keeps pip from replacing a local directory with a wheel of the same name.
+    fn directory_constraint(&self) -> Option<String> {
+        let Origin::Directory(path) = &self.origin else { return None };
+        let name = Some(self.name.trim_matches('_')).filter(|it| !it.is_empty() && it.is_ascii())?;
+        let marker = self.marker().map(|it| format!(" ;{it}")).unwrap_or_default();
+        Some(format!("{name} @ {}{marker}", Url::from_file_path(path).ok()?))
+    }
+
     fn of(line: &str, directory: &Path) -> Requirement {
         let demand =
             line.split([';']).next().and_then(|it| it.split(" --").next()).unwrap_or_default().trim();
@@ -163,6 +179,8 @@ mod tests {
         ];
         assert_eq!(Vec::from_iter(all.entries.iter().map(|it| (&*it.name, it.origin.clone()))), expected);
         assert_eq!(all.options, ["--no-index"]);
-        assert_eq!(all.constraints(), ["Py.YAML==6 ; os_name == 'posix'"]);
+        assert_eq!(all.constraints(1), ["Py.YAML==6 ; os_name == 'posix'"]);
+        let local = format!("my_lib @ {}", Url::from_file_path(root.join("My-Lib")).unwrap());
+        assert_eq!(all.constraints(0), ["Py.YAML==6 ; os_name == 'posix'", &local]);
     }
 }
