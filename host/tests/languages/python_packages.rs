@@ -41,6 +41,15 @@ for place, name in ("old", "marked"), ("new", "marked"), ("fork", "inner"):
     (tree / f"{name}.py").write_text(text)
     (tree / "pyproject.toml").write_text(pathlib.Path("local/pyproject.toml").read_text())
     (tree / "backend.py").write_text(f"{WHEEL}\ndef build_wheel(directory, *_, **__): return wheel(directory, '{name}', '{name}', {text!r})")
+tree = pathlib.Path("vendor/l"); (tree / "lib/deep").mkdir(parents=True)
+(tree / "lib/deep/__init__.py").write_text("")
+pathlib.Path("vendor/g/gen").mkdir(parents=True)
+pathlib.Path("vendor/g/gen/__init__.py").write_text("from ._version import v")
+for tree, name, module in (tree, "deep", "deep"), (pathlib.Path("vendor/g"), "gen", "gen/_version"):
+    (tree / "pyproject.toml").write_text(pathlib.Path("local/pyproject.toml").read_text())
+    (tree / "backend.py").write_text(f"{WHEEL}\ndef build_wheel(directory, *_, **__): return wheel(directory, '{name}', '{module}', 'v = 1')")
+wheel(".", "core", "core/__init__", "attribute = 1")
+wheel(".", "core_plug", "core/plug", "", "Requires-Dist: core\n")
 wheel(".", "outer", "outer", "import inner", "Requires-Dist: inner\n")
 wheel(".", "inner", "inner")
 wheel(".", "spare", "spare")
@@ -88,14 +97,21 @@ fn only_the_providers_of_imports_are_installed_and_a_build_comes_last() {
             ("try:\n    import renamed\nexcept ImportError:\n    raise", &["distant 1"], &[]),
             ("import acme.one, acme.two", &["acme_one 1", "acme_two 1"], &[]),
             ("import sys\nif sys.platform == 'win32':\n    import colorama", &[], &[]),
+            ("def unused():\n    import ipdb", &[], &[]),
+            ("from core import attribute", &["core 1"], &[]),
+            ("from core import plug", &["core 1", "core 1, core_plug 1"], &[]),
+            ("import core.plug", &["core 1", "core 1, core_plug 1"], &[]),
+            ("import importlib\nimportlib.import_module('renamed')", &["distant 1"], &[]),
             ("import sourced", &["sourced 1"], &["sourced"]),
+            ("def load():\n    import sourced\nload()", &["sourced 1"], &["sourced"]),
+            ("try:\n    import sourced\nexcept ImportError:\n    exit(1)", &["sourced 1"], &["sourced"]),
         ]
         .into_iter()
         .enumerate()
         {
             let project = place.path().join(format!("project-{number}"));
             [".git", "utils"].iter().for_each(|it| fs::create_dir_all(project.join(it)).unwrap());
-            let more = "unused\n../unused\n../unused-1.tar.gz\n-e ../local\nsly\nspare\ndistant\nsourced\nacme-one\nacme-two\n";
+            let more = "unused\n../unused\n../unused-1.tar.gz\n-e ../local\nsly\nspare\ndistant\nsourced\nacme-one\nacme-two\ncore\ncore-plug\n";
             let list = "--no-index\n--find-links ..\n-r more.txt\nouter==1\n";
             let program = format!("{imports}\n{ECHO}");
             for (name, text) in [
@@ -139,6 +155,8 @@ fn only_the_providers_of_imports_are_installed_and_a_build_comes_last() {
                 "import marked\nassert marked.origin == 'old'",
                 0,
             ),
+            ("../unused\n../vendor/l", "import deep", 1),
+            ("../unused\n../vendor/g", "import gen", 1),
             ("outer\n../fork/inner", "import outer\nassert outer.inner.origin == 'fork'", 1),
             (
                 "outer\n../fork/inner ; python_version < '3'",
@@ -159,5 +177,14 @@ fn only_the_providers_of_imports_are_installed_and_a_build_comes_last() {
         let native = text.lines().find_map(|line| line.split_once("in real time: ")).expect(&text).1;
         let (has_passed, text) = shell(&project, native);
         assert!(has_passed, "{native}: {text}");
+
+        let wrong = ECHO.replace("{**body,", "{**body, 'echo': 1,");
+        fs::write(project.join("echo.py"), format!("import outer\n{wrong}")).unwrap();
+        let (has_passed, text) =
+            shell(&project, &format!("! {test} && rm echo.py && host shrink store/latest --budget 2s"));
+        assert!(
+            has_passed && text.contains("the build that the run recorded"),
+            "a stored run keeps its modules: {text}"
+        );
     });
 }

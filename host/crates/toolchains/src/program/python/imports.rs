@@ -6,12 +6,22 @@ const STANDARD_MODULES: &str = include_str!("standard_modules.txt");
 /// The import of one module.
 #[derive(Debug, PartialEq)]
 pub(super) struct Import<'t> {
-    /// The top-level name, which is empty in a relative import.
-    pub package: &'t str,
-    /// Each name of the statement that may be a module's.
-    pub names: Vec<&'t str>,
-    /// Whether the program has a way to run without it, because it is below a `try` or one of the [`CONDITIONS`].
+    /// The dotted name, which starts with a dot in a relative import.
+    pub module: &'t str,
+    /// The names that a `from` statement takes from the module. They may be submodules.
+    pub members: Vec<&'t str>,
+    /// Whether the program has a way to run without it, because it is below one of the [`CONDITIONS`], or below a
+    /// `try` that survives its failure.
     pub is_optional: bool,
+    /// The top-level function that contains it, unless that function has a decorator.
+    pub function: Option<&'t str>,
+}
+
+impl<'t> Import<'t> {
+    /// The top-level name, which is empty in a relative import.
+    pub fn package(&self) -> &'t str {
+        self.module.split('.').next().unwrap_or_default()
+    }
 }
 
 pub(super) fn is_standard(name: &str) -> bool {
@@ -30,9 +40,9 @@ fn is_name(word: &str) -> bool {
     !word.is_empty() && word.chars().all(|letter| letter.is_alphanumeric() || "_.".contains(letter))
 }
 
-pub(super) fn imports(text: &str) -> Vec<Import<'_>> {
-    let (mut found, mut quotes, mut guards) = (Vec::<Import<'_>>::new(), None, Vec::new());
-    let mut is_in_list = false;
+/// The lines that have code, without comments and multi-line strings, and the indentation of each.
+fn code_lines(text: &str) -> Vec<(usize, &str)> {
+    let (mut lines, mut quotes) = (Vec::new(), None);
     for line in text.lines() {
         let was_quoted = quotes.is_some();
         let marks = [r#"""""#, "'''"].into_iter().filter(|it| quotes.is_none_or(|open| open == *it));
@@ -40,39 +50,90 @@ pub(super) fn imports(text: &str) -> Vec<Import<'_>> {
             quotes = if was_quoted { None } else { Some(mark) };
         }
         let code = line.split('#').next().unwrap_or_default();
-        if was_quoted || code.trim().is_empty() {
-            continue;
+        if !was_quoted && !code.trim().is_empty() {
+            lines.push((code.len() - code.trim_start().len(), code.trim()));
         }
+    }
+    lines
+}
+
+/// Whether the `try` at this indentation, which the lines follow, catches a failed import and continues.
+fn survives_import_error(depth: usize, lines: &[(usize, &str)]) -> bool {
+    let is_clause = |code: &str| ["except", "else", "finally"].iter().any(|it| code.starts_with(it));
+    let catches = |code: &str| {
+        let caught = code.strip_prefix("except").and_then(|it| it.split(':').next());
+        caught.is_some_and(|it| {
+            it.trim().is_empty()
+                || words(it).any(|it| {
+                    ["ImportError", "ModuleNotFoundError", "Exception", "BaseException"].contains(&it)
+                })
+        })
+    };
+    let mut handler = lines
+        .iter()
+        .take_while(|(at, code)| {
+            *at > depth || *at == depth && (is_clause(code) || code.starts_with([')', ']', '}']))
+        })
+        .skip_while(|(at, code)| *at > depth || !catches(code));
+    let Some(first) = handler.next() else { return false };
+    let body = [first].into_iter().chain(handler.take_while(|(at, _)| *at > depth));
+    let ends = |code: &str| ["exit(", "quit(", "abort("].iter().any(|it| code.contains(it));
+    !body.flat_map(|(_, code)| code.split([';', ':'])).any(|it| ends(it) || words(it).next() == Some("raise"))
+}
+
+/// The module that a line imports by a call with a literal name.
+fn literal_import(code: &str) -> Option<&str> {
+    let (_, rest) = ["import_module(", "__import__("].iter().find_map(|it| code.split_once(it))?;
+    let (name, rest) = rest.strip_prefix(['"', '\''])?.split_once(['"', '\''])?;
+    (rest.starts_with([')', ',']) && !name.starts_with('.')).then_some(name)
+}
+
+pub(super) fn imports(text: &str) -> Vec<Import<'_>> {
+    let (mut found, mut guards, lines) = (Vec::<Import<'_>>::new(), Vec::new(), code_lines(text));
+    let (mut is_in_list, mut is_decorated, mut function) = (false, false, None);
+    for (number, &(depth, code)) in lines.iter().enumerate() {
         if let Some(last) = found.last_mut().filter(|_| is_in_list) {
-            last.names.extend(code.split([',', ' ', '\t', ')']).filter(|it| is_name(it)));
+            last.members.extend(members(code));
             is_in_list = !code.contains(')');
             continue;
         }
-        let depth = code.len() - code.trim_start().len();
+        if depth == 0 && !code.starts_with(')') {
+            function = code.trim_start_matches("async ").strip_prefix("def ").and_then(|it| words(it).next());
+            function = function.filter(|_| !is_decorated);
+            is_decorated = code.starts_with('@');
+        }
         guards.retain(|guard| *guard < depth);
-        if code.trim_start().starts_with("try:") || is_condition(code) {
+        if code.starts_with("try:") && survives_import_error(depth, &lines[number + 1..])
+            || is_condition(code)
+        {
             guards.push(depth);
         }
+        let mut add = |module, list| {
+            let (members, is_optional) = (members(list).collect(), !guards.is_empty());
+            found.extend(is_name(module).then_some(Import { module, members, is_optional, function }));
+        };
+        add(literal_import(code).unwrap_or_default(), "");
         for statement in code.split([';', ':']).map(str::trim) {
-            let (modules, members) = match statement.split_once([' ', '\t']) {
+            let (modules, list) = match statement.split_once([' ', '\t']) {
                 Some(("import", modules)) => (modules, ""),
                 Some(("from", rest)) if let Some(parts) = rest.split_once(" import") => parts,
                 _ => continue,
             };
-            for module in modules.split(',').filter_map(|it| it.split(" as ").next()).map(str::trim) {
-                let names =
-                    module.split('.').chain(members.split([',', ' ', '(', ')'])).filter(|it| is_name(it));
-                let (package, names) = (module.split('.').next().unwrap_or_default(), names.collect());
-                found.extend(is_name(module).then_some(Import {
-                    package,
-                    names,
-                    is_optional: !guards.is_empty(),
-                }));
-            }
-            is_in_list = members.contains('(') && !members.contains(')');
+            modules.split(',').filter_map(|it| it.split_whitespace().next()).for_each(|it| add(it, list));
+            is_in_list = list.contains('(') && !list.contains(')');
         }
     }
     found
+}
+
+/// The imported names in a list, without their aliases.
+fn members(list: &str) -> impl Iterator<Item = &str> {
+    list.split(',').filter_map(|it| words(it).next())
+}
+
+pub(super) fn words(text: &str) -> impl Iterator<Item = &str> {
+    text.split(|letter: char| !letter.is_alphanumeric() && !"_-".contains(letter))
+        .filter(|word| !word.is_empty())
 }
 
 #[cfg(test)]
@@ -81,12 +142,29 @@ mod tests {
 
     #[test]
     fn statements_count_and_prose_does_not() {
-        let text = "\"\"\"Doc.\nimport prose\n\"\"\"\nimport a.b as c, d  # import e\nfrom . import (\n  f,\n)\n\
-            try:\n    import g\nexcept ImportError:\n    import h\ndef i(): import j; from k.l import m\n";
+        let text = "\"\"\"Doc.\nimport prose\n\"\"\"\nimport a.b as c, d  # import e\nfrom . import (\n  f as n,\n)\n\
+            try:\n    import g\nexcept ImportError:\n    import h\ndef i(): import j; from k.l import m\n\
+            @o\ndef p():\n  import_module('q.r'); import_module('s' + t)\n";
         let found = imports(text);
-        let packages = Vec::from_iter(found.iter().map(|it| (it.package, it.is_optional)));
-        let expected = ["a", "d", "", "g", "h", "j", "k"].map(|name| (name, name == "g"));
+        let packages = Vec::from_iter(found.iter().map(|it| (it.module, it.is_optional, it.function)));
+        let expected = ["a.b", "d", ".", "g", "h", "j", "k.l", "q.r"]
+            .map(|name| (name, name == "g", ["j", "k.l"].contains(&name).then_some("i")));
         assert_eq!(packages, expected);
-        assert_eq!([&found[2].names[..], &found[6].names].concat(), ["f", "k", "l", "m"]);
+        assert_eq!([&found[2].members[..], &found[6].members].concat(), ["f", "m"]);
+    }
+
+    #[test]
+    fn an_import_is_optional_only_if_its_handler_continues() {
+        for (rest, is_optional) in [
+            ("except ImportError:\n  a = None\nraise X", true),
+            ("except: pass", true),
+            ("except KeyError:\n  raise\nexcept (OSError, Exception) as e:\n  pass\nelse:\n  exit(0)", true),
+            ("except ImportError:\n  print('a')\n  sys.exit(1)", false),
+            ("except ImportError: raise SystemExit", false),
+            ("except KeyboardInterrupt:\n  pass", false),
+            ("finally:\n  pass\ntry:\n  pass\nexcept:\n  pass", false),
+        ] {
+            assert_eq!(imports(&format!("try:\n  import a\n{rest}"))[0].is_optional, is_optional, "{rest}");
+        }
     }
 }

@@ -3,12 +3,12 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use anyhow::Result;
 use glomers_protocol::{diagnostics, printable};
 
-use super::modules::Missing;
+use super::missing::{Missing, modules_below};
 use super::requirements::{Origin, Requirement, Requirements, normalized};
 use crate::build_directory::BuildDirectory;
 use crate::python::{packages, pip};
@@ -56,29 +56,24 @@ impl<'a> Installer<'a> {
     /// Returns a further directory of packages with one of these modules, if a requirement provides one.
     pub fn provide(&mut self, missing: &Missing) -> Option<PathBuf> {
         let mut attempts = Vec::new();
-        for (index, Requirement { name, origin, .. }) in self.requirements.entries.iter().enumerate() {
-            let unlike = |modules: &BTreeSet<String>| {
-                modules.iter().map(|it| distance(name, it)).min().unwrap_or(UNLIKE)
-            };
-            let (to_needed, to_any) = (unlike(&missing.needed), unlike(&missing.all));
-            match origin {
+        let needs_package = missing.needed.iter().any(|it| !it.contains('.'));
+        for (index, entry) in self.requirements.entries.iter().enumerate() {
+            let to_any = distance(entry, &missing.all);
+            match entry.origin {
                 Origin::Directory(_) => attempts.push((Step::Link, to_any, index)),
-                Origin::Index | Origin::Wheel if to_any < UNLIKE => {
-                    attempts.push((Step::NamedWheel, to_any, index))
-                }
-                Origin::Index | Origin::Wheel => attempts.push((Step::OtherWheel, to_any, index)),
                 Origin::Source => {}
+                _ if to_any < UNLIKE => attempts.push((Step::NamedWheel, to_any, index)),
+                _ if !missing.wanted.is_empty() => attempts.push((Step::OtherWheel, to_any, index)),
+                _ => {}
             }
-            if !missing.needed.is_empty() {
-                // The build of a directory that is in use installs its dependencies.
-                attempts.push((
-                    Step::Build,
-                    to_needed.min(UNLIKE - u8::from(self.linked.contains(&index))),
-                    index,
-                ));
+            // The build of a directory that is in use installs its dependencies.
+            let limit = UNLIKE - u8::from(self.linked.contains(&index));
+            let to_needed = distance(entry, &missing.needed).min(limit);
+            // A package can create its submodules at run time, so they justify no build of an unrelated entry.
+            if needs_package || !missing.needed.is_empty() && to_needed < UNLIKE {
+                attempts.push((Step::Build, to_needed, index));
             }
         }
-        attempts.retain(|(step, ..)| *step != Step::OtherWheel || missing.is_wanted);
         attempts.sort_unstable();
         for (step, distance, index) in attempts.into_iter().filter(|_| !missing.all.is_empty()) {
             let entry = &self.requirements.entries[index];
@@ -88,7 +83,7 @@ impl<'a> Installer<'a> {
             let root = match (step, &entry.origin) {
                 (Step::Link, Origin::Directory(path)) => [path.join("src"), path.clone()]
                     .into_iter()
-                    .find(|it| missing.is_provided_by(&modules_in(it)))
+                    .find(|it| missing.is_in(it))
                     .filter(|_| entry.marker().is_none_or(|it| pip::marker_holds(self.tool, it))),
                 _ if self.failed.contains(&(index, step == Step::Build)) => continue,
                 (Step::Build, _) if has_wheel => continue,
@@ -113,7 +108,9 @@ impl<'a> Installer<'a> {
     fn install(&self, index: usize, may_build: bool, missing: &Missing) -> Result<Option<PathBuf>> {
         let Requirement { line, origin, .. } = &self.requirements.entries[index];
         let cache = BuildDirectory::open(&self.file)?;
-        let place = cache.path.join(&blake3::hash(format!("{may_build} {line}").as_bytes()).to_hex()[..16]);
+        let place = cache
+            .path
+            .join(&blake3::hash(format!("{MODULE_DEPTH} {may_build} {line}").as_bytes()).to_hex()[..16]);
         let (target, record) = (place.join("packages"), place.join("modules.json"));
         let local = if let Origin::Directory(path) = origin { Some(path.as_path()) } else { None };
         integrity::guard(&place.with_extension("sum"), &[target.clone(), record.clone()], || {
@@ -143,7 +140,7 @@ impl<'a> Installer<'a> {
                 [lines, self.requirements.constraints(index)],
                 may_build,
             )?;
-            let modules = modules_in(&target);
+            let modules = modules_below(&target, MODULE_DEPTH);
             let is_needed = missing.is_provided_by(&modules);
             if is_needed {
                 let names = files::with_extension(&target, "dist-info")?;
@@ -161,23 +158,23 @@ impl<'a> Installer<'a> {
     }
 }
 
-const UNLIKE: u8 = 2;
+/// The number of parts in the longest module name that is looked for in a requirement.
+const MODULE_DEPTH: usize = 5;
 
-/// How much the name of a package differs from that of a module.
-fn distance(package: &str, module: &str) -> u8 {
-    match normalized(module) {
-        module if module == package => 0,
-        module if module.len() > 2 && package.contains(&module) => 1,
-        _ => UNLIKE,
-    }
-}
+const UNLIKE: u8 = 3;
 
-/// The top-level modules in a directory of packages.
-pub(super) fn modules_in(directory: &Path) -> BTreeSet<String> {
-    let is_module = |path: &PathBuf| match path.extension() {
-        Some(extension) => ["py", "so", "pyd"].iter().any(|it| extension == *it),
-        None => path.is_dir(),
+/// How much a requirement differs from the closest of these modules: 0 if it has the module's name, 1 if it is a
+/// directory that contains the module's package, and 2 if the names overlap.
+fn distance(Requirement { name, origin, .. }: &Requirement, modules: &BTreeSet<String>) -> u8 {
+    let contents = match origin {
+        Origin::Directory(path) if !modules.is_empty() => modules_below(path, 2),
+        _ => BTreeSet::new(),
     };
-    let name = |path: PathBuf| Some(path.file_name()?.to_str()?.split('.').next()?.to_owned());
-    files::entries(directory).filter(is_module).filter_map(name).collect()
+    let to_module = |module: &String| match module.split('.').next().unwrap_or_default() {
+        _ if normalized(module) == *name => 0,
+        package if contents.iter().any(|it| it.rsplit('.').next() == Some(package)) => 1,
+        package if package.len() > 2 && name.contains(&normalized(package)) => 2,
+        _ => UNLIKE,
+    };
+    modules.iter().map(to_module).min().unwrap_or(UNLIKE)
 }

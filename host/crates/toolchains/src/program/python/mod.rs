@@ -4,6 +4,7 @@
 
 mod imports;
 mod installer;
+mod missing;
 mod modules;
 mod requirements;
 
@@ -75,10 +76,18 @@ pub(super) fn build(source: &Path) -> Result<Program> {
     inputs.record(source);
     let source = json!({ "entry": entry, "package": package, "files": files, "unbuffered": is_unbuffered })
         .to_string();
-    let interpreter =
-        LANGUAGE.interpreter(&interpreter_files()?, &[(&tool, ARGUMENTS)], |_| Ok(Vec::new()))?;
-    let program = script::program(&interpreter, &source, native)?;
+    let program = script::program(&interpreter()?, &source, native)?;
     Ok(Program { notes, ..program })
+}
+
+/// Whether a program's image is the JSON object that [`build`] makes.
+pub(super) fn is_image(source: &str) -> bool {
+    serde_json::from_str::<serde_json::Value>(source).is_ok_and(|it| it.get("unbuffered").is_some())
+}
+
+pub(super) fn interpreter() -> Result<Vec<u8>> {
+    let tool = LANGUAGE.require(&COMPONENTIZE)?;
+    LANGUAGE.interpreter(&interpreter_files()?, &[(&tool, ARGUMENTS)], |_| Ok(Vec::new()))
 }
 
 /// The files that the interpreter is built from.
@@ -117,7 +126,12 @@ fn with_packages(
         let Some(root) = installer.provide(&missing) else {
             return Ok((modules, native, std::mem::take(&mut installer.notes)));
         };
-        roots.push(root.clone());
+        // Python reads a package from one directory, so the directory that completes a package comes first.
+        if missing.wanted.iter().any(|it| it.contains('.') && missing::has_module(&root, it)) {
+            roots.insert(0, root.clone());
+        } else {
+            roots.push(root.clone());
+        }
         packages.push(root);
     }
 }

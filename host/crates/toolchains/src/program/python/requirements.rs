@@ -47,6 +47,20 @@ fn text_of(file: &Path) -> String {
     }
 }
 
+/// The name that the package in a directory declares, if it is a literal.
+fn declared_name(directory: &Path) -> Option<String> {
+    let manifest = text_of(&directory.join("pyproject.toml")).parse::<toml::Table>().unwrap_or_default();
+    let table = manifest.get("project").or_else(|| manifest.get("tool")?.get("poetry"));
+    let assigned = |file: &str, heading: &str| {
+        let text = text_of(&directory.join(file));
+        let mut settings = text.split_once(heading)?.1.split([',', '\n']).filter_map(|it| it.split_once('='));
+        Some(settings.find(|(key, _)| key.trim() == "name")?.1.trim().to_owned())
+    };
+    let quoted = |it: String| Some(it.strip_prefix(['"', '\''])?.to_owned());
+    let name = table.and_then(|it| Some(it.get("name")?.as_str()?.to_owned()));
+    name.or_else(|| assigned("setup.cfg", "[metadata]")).or_else(|| quoted(assigned("setup.py", "setup(")?))
+}
+
 impl Requirements {
     pub fn read(file: &Path) -> Requirements {
         let mut all = Requirements::default();
@@ -136,7 +150,8 @@ impl Requirement {
             }
             _ => Origin::Index,
         };
-        let name = match (given, &origin) {
+        let declared = if let Origin::Directory(path) = &origin { declared_name(path) } else { None };
+        let name = match (given.or(declared.as_deref()), &origin) {
             (Some(name), _) => name,
             (_, Origin::Index) => demand,
             (_, Origin::Directory(path)) => path.file_name().and_then(|it| it.to_str()).unwrap_or_default(),
@@ -156,6 +171,22 @@ impl Requirement {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::files;
+
+    #[test]
+    fn a_directory_has_the_name_that_it_declares() {
+        for (file, text, name) in [
+            ("pyproject.toml", "[project]\nauthors = [{name = 'x'}]\nname = 'My-Lib'", "my_lib"),
+            ("pyproject.toml", "[tool.poetry]\nname = 'my.lib'", "my_lib"),
+            ("setup.cfg", "[metadata]\r\nname = my-lib\r\n", "my_lib"),
+            ("setup.py", "name = 'x'\nsetup(version='1', name=\"my-lib\")", "my_lib"),
+            ("setup.py", "setup(\n    name=NAME,\n)", "fork"),
+        ] {
+            let place = tempfile::tempdir().unwrap();
+            files::write(&place.path().join("fork").join(file), text.as_bytes()).unwrap();
+            assert_eq!(Requirement::of("./fork", place.path()).name, name, "{text}");
+        }
+    }
 
     #[test]
     fn each_kind_of_line_has_its_name_and_origin() {

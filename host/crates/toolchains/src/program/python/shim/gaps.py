@@ -30,6 +30,12 @@ def _check_width(error: BaseException) -> None:
         unsupported(f"needs a 64-bit interpreter, but the simulator's has 32 bits (OverflowError: {error})")
 
 
+def _check_import(error: ModuleNotFoundError) -> None:
+    if type(error).__name__ == "PackageNotFoundError":
+        unsupported(f"reads the metadata of the package {error.name}, but the simulator gives it only the package's modules")
+    modules.report_missing(error.name)
+
+
 def _check_attribute(error: BaseException) -> None:
     if isinstance(error, AttributeError) and isinstance(error.obj, ModuleType) and error.obj in SYSTEM_MODULES:
         missing(f"{error.obj.__name__}.{error.name}")()
@@ -39,7 +45,7 @@ def check_uncaught(error: BaseException) -> None:
     _check_width(error)
     _check_attribute(error)
     if isinstance(error, ModuleNotFoundError):
-        modules.report_missing(error.name)
+        _check_import(error)
     if isinstance(error, FileNotFoundError) and f"{error.filename}/".startswith(f"{modules.PROJECT}/"):
         unsupported(f"reads {error.filename}, but the simulator gives it only the project's Python modules")
 
@@ -51,7 +57,7 @@ def _check_raised(code: CodeType, _offset: int, error: BaseException) -> None:
     elif kind is AttributeError and code.co_filename.startswith(modules.PROJECT) and "AttributeError" not in code.co_names:
         _check_attribute(error)
     elif isinstance(error, ModuleNotFoundError) and modules.has_no_fallback(code):
-        modules.report_missing(error.name)
+        _check_import(error)
 
 
 def install() -> None:
