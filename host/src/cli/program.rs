@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Result, bail};
+use anyhow::{Context, Result, bail};
 use glomers_campaign::subject::program::explain_unsupported;
 use glomers_campaign::trial::spec::shell::quoted;
 use glomers_programs::ProcessModel;
@@ -59,6 +59,14 @@ pub(super) fn build_for(
     let built = built.map_err(|error| explain_unsupported(error, shown, advice))?;
     built.notes.iter().for_each(|text| build_log::warn(format!("note: {text}")));
     Ok(built)
+}
+
+/// Loads the build of the program at `path` that a stored run has kept in the file `image`.
+pub(super) fn recorded(path: &Path, image: &Path, model: ProcessModel) -> Result<Program> {
+    tested::add_recorded(&path.to_string_lossy());
+    let restore = || program::restore(std::fs::read(image)?, model);
+    with_spinner("loading the recorded build", restore)
+        .with_context(|| format!("cannot use {}", image.display()))
 }
 
 /// Fails with a pointer to `--program` if `path`, given where a plugin was expected, is a stdio program.

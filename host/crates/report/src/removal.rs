@@ -36,7 +36,6 @@ pub fn remove_run(folder: &Path) -> io::Result<bool> {
         edn::HISTORY,
         edn::TEXT_HISTORY,
         edn::RESULTS,
-        components::LINK,
         HISTORY,
         JOURNAL,
         RESULTS,
@@ -45,7 +44,7 @@ pub fn remove_run(folder: &Path) -> io::Result<bool> {
         TURNS,
         TEST,
     ];
-    for name in page::DRAWINGS.map(|(name, _)| name).into_iter().chain(data) {
+    for name in page::DRAWINGS.map(|(name, _)| name).into_iter().chain(components::LINKS).chain(data) {
         remove_file(&folder.join(name))?;
     }
     remove_if_empty(folder)

@@ -107,7 +107,10 @@ impl Loader for Arguments {
         model: ProcessModel,
         advice: &dyn Fn(&Native) -> String,
     ) -> Result<Program> {
-        cli::program::build_for(path, None, model, advice)
+        match self.recorded.as_ref().filter(|_| self.program.as_deref() == Some(path)) {
+            Some(image) => cli::program::recorded(path, image, model),
+            None => cli::program::build_for(path, None, model, advice),
+        }
     }
 
     fn build_go_package(

@@ -292,8 +292,8 @@ pub(in crate::cli) fn prepare(typed: &Arguments, path: &Path) -> Result<Ready> {
     let is_recorded = header.plugin.as_ref().is_some_and(|plugin| plugin.hash.is_some());
     if is_recorded && header.expect.as_deref() != Some("valid") && typed.plugin.is_none() {
         arguments.rebuild = typed.rebuild;
-        arguments.recorded =
-            (typed.rebuild == Rebuild::Never).then(|| components::recorded(&scenario)).flatten();
+        let wants_recorded = typed.rebuild == Rebuild::Never && !typed.has_code();
+        arguments.recorded = wants_recorded.then(|| components::recorded(&scenario)).flatten();
     }
     let mut overrides = typed.run.clone();
     overrides.schedule.clear();

@@ -107,7 +107,7 @@ fn load_plugin(name: &str, nodes: usize, loader: &dyn Loader) -> Result<(Plugin,
     let path = loader.find_plugin(name)?;
     let wasm = load::read(&path)?;
     let (hash, plugin) = (blake3::hash(&wasm).to_string(), loader.compile_plugin(&path, &wasm, nodes)?);
-    components::remember(&hash, wasm);
+    components::remember(&hash, wasm.into());
     Ok((plugin, PluginName { name: name.to_owned(), hash: Some(hash) }))
 }
 

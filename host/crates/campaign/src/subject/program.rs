@@ -23,10 +23,10 @@ use super::stack_traces::WithSourcePaths;
 use super::{Capabilities, Optimizer, Source, Subject};
 use crate::code_coverage::BUILD_ACTIVITY;
 use crate::confirmation::NATIVE_FLAG;
-use crate::trial::Keeping;
 use crate::trial::scenario::PluginName;
 use crate::trial::spec::shell::quoted;
 use crate::trial::spec::{TestOptions, TestSpec};
+use crate::trial::{Keeping, components};
 use crate::{Loader, Request};
 
 pub(super) const CAPABILITIES: Capabilities =
@@ -105,6 +105,7 @@ impl Source for ProgramSource {
         let advice = |native: &_| native_test(native, spec, &request.arguments);
         let model = spec.process_model.and_then(ProcessModel::numbered).unwrap_or(ProcessModel::LATEST);
         let built = loader.build_program(path, model, &advice)?;
+        components::remember(&built.hash, built.image);
         let options = process_options(spec, &request.arguments);
         let name = PluginName { name: path.display().to_string(), hash: Some(built.hash) };
         let program =

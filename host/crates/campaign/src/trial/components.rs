@@ -1,5 +1,5 @@
-//! Keeps the bytes of recently loaded plugin components in memory, so that a run can be stored with the exact
-//! component that it used.
+//! Keeps the bytes of recently loaded plugin components and program images in memory, so that a run can be stored
+//! with the exact build that it used.
 
 use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
@@ -16,12 +16,12 @@ use super::scenario::Scenario;
 const MAX_COMPONENTS: usize = 4;
 
 /// Each component with its hash, newest first.
-static LOADED: Mutex<VecDeque<(String, Arc<Vec<u8>>)>> = Mutex::new(VecDeque::new());
+static LOADED: Mutex<VecDeque<(String, Arc<[u8]>)>> = Mutex::new(VecDeque::new());
 
-pub(crate) fn remember(hash: &str, wasm: Vec<u8>) {
+pub(crate) fn remember(hash: &str, wasm: Arc<[u8]>) {
     let mut loaded = LOADED.lock().unwrap_or_else(PoisonError::into_inner);
     loaded.retain(|(other, _)| other != hash);
-    loaded.push_front((hash.to_owned(), Arc::new(wasm)));
+    loaded.push_front((hash.to_owned(), wasm));
     loaded.truncate(MAX_COMPONENTS);
 }
 
@@ -34,7 +34,7 @@ pub(super) fn keep(keeping: &Keeping, folder: &Path, has_failed: bool) -> io::Re
     let Some((hash, wasm)) = loaded.filter(|_| !folder.join(super::builds::DIRECTORY).exists()) else {
         return Ok(());
     };
-    components::keep(&keeping.store, &hash, &wasm, has_failed.then_some(folder))
+    components::keep(&keeping.store, &hash, &wasm, !keeping.program.is_empty(), has_failed.then_some(folder))
 }
 
 /// Returns the path of the component that was saved with a stored run, if the file still exists and its hash

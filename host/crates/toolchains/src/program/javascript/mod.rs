@@ -59,15 +59,8 @@ const SHIM_FLAGS: &[&str] = &[
 const COMPONENT_FLAGS: &[&str] =
     &["--wit=script.wit", "--world=script", "--js=shim.js", "--output=interpreter.wasm"];
 
-pub(super) fn build(source: &Path, model: ProcessModel) -> Result<Program> {
-    let entry = entry_point(source)?;
-    if let Some(runtime) =
-        Runtime::of_shebang(&entry).filter(|_| properties(model).rejects_other_javascript_runtimes)
-    {
-        return Err(runtime.refusal(&entry));
-    }
+pub(super) fn interpreter(model: ProcessModel) -> Result<Vec<u8>> {
     let (esbuild, componentize) = (LANGUAGE.require(&ESBUILD)?, LANGUAGE.require(&COMPONENTIZE)?);
-    let bundle = bundle::make(&esbuild, source, &entry, model).map_err(|error| explain(error, &entry))?;
     // A program can read the names of the emulated Node.js classes, so esbuild must keep those names.
     let (shim, naming): (_, &[&str]) = if properties(model).has_revised_javascript_shim {
         (&SHIM, &["--keep-names"])
@@ -92,8 +85,19 @@ pub(super) fn build(source: &Path, model: ProcessModel) -> Result<Program> {
     // The interpreter's cache key is computed from `inputs`. Add the revision of the host's QuickJS patch, so
     // that changing the patch forces a rebuild.
     inputs.push(("engine-revision".into(), engine::REVISION.to_owned()));
-    let interpreter =
-        LANGUAGE.interpreter(&inputs, &commands, |work| Ok(vec![engine::flag(&componentize, work)?]))?;
+    LANGUAGE.interpreter(&inputs, &commands, |work| Ok(vec![engine::flag(&componentize, work)?]))
+}
+
+pub(super) fn build(source: &Path, model: ProcessModel) -> Result<Program> {
+    let entry = entry_point(source)?;
+    if let Some(runtime) =
+        Runtime::of_shebang(&entry).filter(|_| properties(model).rejects_other_javascript_runtimes)
+    {
+        return Err(runtime.refusal(&entry));
+    }
+    let (esbuild, componentize) = (LANGUAGE.require(&ESBUILD)?, LANGUAGE.require(&COMPONENTIZE)?);
+    let bundle = bundle::make(&esbuild, source, &entry, model).map_err(|error| explain(error, &entry))?;
+    let interpreter = interpreter(model)?;
     let is_typescript =
         entry.extension().is_some_and(|extension| extension.to_string_lossy().ends_with("ts"));
     let file = entry.to_string_lossy();
