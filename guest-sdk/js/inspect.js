@@ -59,7 +59,8 @@ function shapeOf(context, value, name) {
   if (value instanceof QueuedPromise) {
     const { _state, _value } = /** @type {any} */ (value);
     const state = () => [_state === 0 ? '<pending>' : `${_state === 2 ? '<rejected> ' : ''}${nested(context, _value)}`];
-    return { open: `${name} {`, close: '}', items: state };
+    // The bundler renames the SDK's class.
+    return { open: `${name === QueuedPromise.name ? 'Promise' : name} {`, close: '}', items: state };
   }
   if (value instanceof WeakMap || value instanceof WeakSet) return { open: `${name} {`, close: '}', items: () => ['<items unknown>'] };
   if (typeof value === 'function') {

@@ -11,8 +11,16 @@ use super::Compiler;
 const LOOKUP: &str = "dirFd, pathPtr, pathLen := preparePath(path)";
 
 /// The functions to patch, and what each returns for a missing file.
-const RESULTS: [(&str, &str); 4] =
-    [("Open", "-1, ENOENT"), ("Stat", "ENOENT"), ("Lstat", "ENOENT"), ("Unlink", "ENOENT")];
+const RESULTS: [(&str, &str); 8] = [
+    ("Open", "-1, ENOENT"),
+    ("Stat", "ENOENT"),
+    ("Lstat", "ENOENT"),
+    ("Unlink", "ENOENT"),
+    ("Rmdir", "ENOENT"),
+    ("Readlink", "0, ENOENT"),
+    ("UtimesNano", "ENOENT"),
+    ("Mkdir", "EROFS"),
+];
 
 impl Compiler {
     /// Returns the path of the Go file and its patched text, which has the same line numbers.
