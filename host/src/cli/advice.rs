@@ -110,7 +110,7 @@ pub(super) fn value_of<'w>(words: &'w [String], flag: &str) -> Option<&'w str> {
     values_of(words, flag).next()
 }
 
-fn values_of<'w>(words: &'w [String], flag: &str) -> impl Iterator<Item = &'w str> {
+pub(super) fn values_of<'w>(words: &'w [String], flag: &str) -> impl Iterator<Item = &'w str> {
     let value = move |(at, word): (usize, &'w String)| match word.strip_prefix(flag)? {
         "" => words.get(at + 1).map(String::as_str),
         value => value.strip_prefix('='),

@@ -22,7 +22,7 @@ use glomers_toolchains::part_of_workspace;
 
 use self::frontend::Console;
 pub(super) use self::output::{print_grades, print_remarks, total};
-use super::advice::value_of;
+use super::advice::{value_of, values_of};
 use super::plugin::setting;
 use super::plugin::{self, Location, Rebuild};
 use super::status::{self, BAD_ARGUMENTS};
@@ -164,6 +164,7 @@ impl Arguments {
 
 /// Suggests the equivalent `host test` command, for a user who passed one of its flags to `host challenges`.
 pub(super) fn suggest_test_command(words: &[String]) -> String {
+    let arguments = std::env::args_os().skip_while(|it| it != "--").map(|it| it.display().to_string());
     let challenge = words.iter().find_map(|word| CHALLENGES.iter().find(|challenge| challenge.id == word));
     let given =
         ["--bin", "--program", "--plugin"].into_iter().find_map(|flag| Some((flag, value_of(words, flag)?)));
@@ -179,7 +180,11 @@ pub(super) fn suggest_test_command(words: &[String]) -> String {
         None if matches!(project::candidates(here, challenge), Ok(None)) => ("--plugin", challenge.plugin),
         None => return format!("{advice} edit the `replay:` command of a graded challenge"),
     };
-    format!("{advice} run: {HOST} test {flag} {} {:#}", quoted(subject), challenge.spec())
+    let settings =
+        ["--env", "--set"].into_iter().flat_map(|flag| values_of(words, flag).flat_map(move |it| [flag, it]));
+    let rest = settings.map(str::to_owned).chain(arguments);
+    let rest = String::from_iter(rest.map(|it| format!(" {}", quoted(&it))));
+    format!("{advice} run: {HOST} test {flag} {} {:#}{rest}", quoted(subject), challenge.spec())
 }
 
 fn ids() -> PossibleValuesParser {
@@ -222,8 +227,11 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
     }
     if arguments.json {
         print_verbatim(&serde_json::to_string_pretty(summary.rows())?)?;
+        store_failure(&summary);
     } else {
-        output::print_rows(summary.rows(), &total(&summary))?;
+        print_grades(summary.rows())?;
+        let next = if arguments.demo { None } else { store_failure(&summary) };
+        print_remarks(Row::remarks_of(summary.rows()), &total(&summary), next)?;
         let is_named =
             |row: &Row| matches!(&row.solution, Some(Solution::Plugin { name, .. }) if plugin::is_name(name));
         if summary.rows().iter().any(|row| row.has_run() && is_named(row)) {
@@ -238,13 +246,6 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
         return Ok(if summary.has_passed() && has_swapped { ExitCode::SUCCESS } else { ExitCode::FAILURE });
     }
     summary.notes().iter().for_each(note);
-    if let Some((test, true)) = summary.shown_test() {
-        match host_test::output::store_again(&test.into()) {
-            Ok(Some(next)) if !arguments.json => note_details(next.trim_end()),
-            Ok(_) => {}
-            Err(error) => note(format_args!("the failing run was not stored: {error:#}")),
-        }
-    }
     if arguments.save {
         if let Err(error) = summary.save(Path::new(project_file::NAME)) {
             return Ok(status::failed(BAD_ARGUMENTS, &error));
@@ -256,6 +257,13 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
         note_details(&total(&summary));
     }
     Ok(if summary.has_passed() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+}
+
+/// Stores the failing run that grading shows, and returns the line with the next command.
+fn store_failure(summary: &Summary) -> Option<String> {
+    let (test, _) = summary.shown_test().filter(|(_, is_invalid)| *is_invalid)?;
+    let stored = host_test::output::store_again(&test.into());
+    stored.inspect_err(|error| note(format_args!("the failing run was not stored: {error:#}"))).ok()?
 }
 
 fn grade(arguments: &Arguments) -> Result<Summary> {

@@ -9,7 +9,7 @@ use glomers_checker::checker::verdict::{Finding, seconds};
 use glomers_checker::checker::{Anomaly, Valid};
 use glomers_checker::history::Kind;
 use glomers_protocol::ErrorCode;
-use glomers_report::findings;
+use glomers_report::{diagnosis, findings};
 use glomers_simulator::readiness::Failure;
 use glomers_simulator::rejection::{ProtocolViolations, is_protocol_violation};
 use glomers_simulator::results::{Results, unresponsive_node};
@@ -321,8 +321,7 @@ fn with_unspread_values(test: &Test, Outcome { run, results, .. }: &Outcome) -> 
 }
 
 fn evidence(Outcome { run, results, .. }: &Outcome) -> Vec<String> {
-    let (text, headline) =
-        (findings::reason("", results, &run.history), findings::line("", &results.reason()));
+    let (text, headline) = (diagnosis::brief(results, &run.history), findings::line("  ", &results.reason()));
     let details = results
         .aborted
         .iter()
@@ -332,5 +331,8 @@ fn evidence(Outcome { run, results, .. }: &Outcome) -> Vec<String> {
     // The report of a crash already quotes the node's log.
     let logged = log::complaint(&run.logs).filter(|_| run.crashes.is_empty() && run.aborted.is_none());
     let logged = logged.map(|logged| findings::line("  ", &logged)).unwrap_or_default();
-    (text + &findings::leads(results) + &logged).lines().map(str::to_owned).collect()
+    (text + &findings::leads(results) + &logged + &diagnosis::help(results))
+        .lines()
+        .map(str::to_owned)
+        .collect()
 }

@@ -26,6 +26,9 @@ const ADVICE: [(&str, usize); 6] = [
 /// The words of the cause that explains all others.
 const UNHANDLED: &str = " did not handle the `";
 
+/// The words of the warning about a `Map` or `Set` that JSON has emptied.
+const EMPTIED: &str = ", which JSON writes as {}";
+
 /// The words of the cause that blames the network for a lost value.
 const DROPPED: &str = " was dropped ";
 
@@ -43,6 +46,10 @@ pub fn brief(results: &Results, history: &History) -> String {
 pub fn brief_for_challenge(results: &Results, history: &History) -> String {
     let mut reason = results.reason().replace("Lost element: element ", "value ");
     let Some(finding) = results.gravest() else { return describe(&reason, results, history) };
+    // The challenges name the anomalies of transactions, such as G1b, but no others.
+    if finding.kind.name().starts_with(char::is_lowercase) {
+        reason = reason.replacen(&format!(" ({}):", finding.kind.name()), ":", 1);
+    }
     if finding.kind == Anomaly::ImpossibleSum {
         reason = reason
             .replace("Impossible counter value: ", "")
@@ -51,6 +58,7 @@ pub fn brief_for_challenge(results: &Results, history: &History) -> String {
     let ops = finding.op_index.into_iter().chain(finding.involved.iter().map(|part| part.op_index));
     for process in ops.filter_map(|index| Some(history.op(index)?.process)) {
         let Some(node) = history.node_of(process) else { continue };
+        reason = reason.replace(&format!("(process {process}, "), &format!("({node}, "));
         for (old, new) in [("read by", "read of"), ("to", "by"), ("` of", "` to")] {
             reason = reason.replace(&format!("{old} process {process} "), &format!("{new} {node} "));
         }
@@ -80,7 +88,7 @@ fn causes(results: &Results) -> Vec<&str> {
     if is_lost && !causes.iter().any(|cause| cause.contains(DROPPED)) {
         causes.splice(0..0, cycle_of_warning(results));
     }
-    causes.sort_by_key(|cause| !cause.contains(UNHANDLED));
+    causes.sort_by_key(|cause| (!cause.contains(UNHANDLED), !cause.contains(EMPTIED)));
     causes
 }
 

@@ -9,21 +9,37 @@ use crate::cli::terminal::{Cell, Table, Tone, mark_answer, print_either_table, p
 /// Prints the table, and the reason for each failure. `total` ends the answer if that must be repeated.
 pub(super) fn print_rows(rows: &[Row], total: &str) -> Result<()> {
     print_grades(rows)?;
-    print_remarks(Row::remarks_of(rows), total)
+    print_remarks(Row::remarks_of(rows), total, None)
 }
 
-/// Prints the warnings, and then the failures. The first failure is the command's answer.
-pub(in crate::cli) fn print_remarks(remarks: Vec<(&Row, String)>, total: &str) -> Result<()> {
+/// Prints the warnings, and then the failures. The first failure is the command's answer. `next` is the line with
+/// the command for the first failure that has a run.
+pub(in crate::cli) fn print_remarks(
+    remarks: Vec<(&Row, String)>,
+    total: &str,
+    mut next: Option<String>,
+) -> Result<()> {
     let (failures, warnings): (Vec<_>, Vec<_>) =
         remarks.into_iter().partition(|(row, _)| row.reason.is_some());
     warnings.iter().try_for_each(|(_, text)| print_line(text))?;
-    if let Some((row, _)) = failures.first() {
-        let (reason, evidence) = (row.reason.as_deref().unwrap_or_default(), row.evidence.join("\n"));
-        let replay = if row.has_run() { format!("  replay: {}\n", row.replay) } else { String::new() };
-        let finding = format!("challenge {} ({}): {reason}\n{evidence}", row.challenge, label(row.verdict).0);
-        mark_answer(&finding, &(replay + total));
+    for (at, (row, text)) in failures.iter().enumerate() {
+        let next = next.take_if(|_| row.has_run());
+        if at == 0 {
+            mark_failure(row, next.as_deref(), total);
+        }
+        print_line(format!("{text}\n{}", next.unwrap_or_default()).trim_end())?;
     }
-    failures.iter().try_for_each(|(_, text)| print_line(text))
+    Ok(())
+}
+
+/// Makes a failure the command's answer. Its remedy and one command survive if the evidence is cut.
+fn mark_failure(row: &Row, next: Option<&str>, total: &str) {
+    let (help, evidence): (Vec<_>, Vec<_>) =
+        row.evidence.iter().map(|line| format!("{line}\n")).partition(|line| line.starts_with("  help: "));
+    let replay = if row.has_run() { format!("  replay: {}\n", row.replay) } else { String::new() };
+    let (reason, grade) = (row.reason.as_deref().unwrap_or_default(), label(row.verdict).0);
+    let finding = format!("challenge {} ({grade}): {reason}\n{}", row.challenge, evidence.concat());
+    mark_answer(&finding, &format!("{}{}{total}", help.concat(), next.unwrap_or(&replay)));
 }
 
 /// Prints only the table.

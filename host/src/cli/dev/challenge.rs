@@ -87,7 +87,7 @@ impl Task for Grading {
         let is_shrunk = shown.as_ref().is_some_and(|(_, is_invalid)| *is_invalid);
         let (rows, total) = (summary.rows(), challenges::total(&summary));
         let remarks = if is_shrunk { summary.remarks_before_shrunk_run() } else { Row::remarks_of(rows) };
-        challenges::print_remarks(remarks, &total)?;
+        challenges::print_remarks(remarks, &total, None)?;
         summary.notes().iter().for_each(note);
         let mut recording = None;
         if let Some((flags, _)) = shown {

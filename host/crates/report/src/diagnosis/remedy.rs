@@ -3,7 +3,7 @@
 use glomers_checker::checker::Anomaly;
 use glomers_simulator::results::Results;
 
-use super::{CYCLE, DROPPED, UNHANDLED, causes, split_advice};
+use super::{CYCLE, DROPPED, EMPTIED, UNHANDLED, causes, split_advice};
 use crate::findings::line;
 
 /// The line with a remedy for a run that has failed. It is empty if none is known.
@@ -49,6 +49,7 @@ fn of_cause(kind: Anomaly, has: impl Fn(&str) -> bool) -> Option<&'static str> {
         _ if CYCLE.into_iter().any(&has) => {
             "release every lock before you call another node, and reply on every path of the handler"
         }
+        _ if has(EMPTIED) => "convert that collection to an array or an object before it leaves the plugin",
         _ if has(" overwrote an update ") => {
             "update the key with `cas` instead of `write`; if `cas` fails, read again and retry"
         }
@@ -85,6 +86,36 @@ fn of_kind(kind: Anomaly, reason: &str, causes: &[&str]) -> Option<&'static str>
         Anomaly::DuplicateId => "make each ID from the node's name and a counter",
         _ if has(" never replied to the ") => "reply on every path of that handler",
         _ if is_silent => "share each update with the other nodes, by messages or through a service",
+        Anomaly::InconsistentOffsets if has(" was restarted at ") => {
+            "keep each key's log on disk or in a service"
+        }
+        Anomaly::InconsistentOffsets if has(" each returned this offset") => {
+            "let one node assign the offsets of a key, or reserve each offset with `cas` in lin-kv"
+        }
+        _ => return rule_of(kind, reason),
+    })
+}
+
+/// The rule that a failure breaks, for the kinds that have only one.
+fn rule_of(kind: Anomaly, reason: &str) -> Option<&'static str> {
+    Some(match kind {
+        Anomaly::G1b => "apply all writes of a transaction in one step, on every node",
+        Anomaly::G0 | Anomaly::G1c => {
+            "apply each transaction in one step, and order its writes in the same way on every node"
+        }
+        Anomaly::G1a | Anomaly::DirtyUpdate => {
+            "let a request that fails with a definite error change nothing"
+        }
+        Anomaly::InconsistentOffsets => "give each message of a key its own offset, and never change it",
+        // Queues and registers can lose a write too.
+        Anomaly::LostWrite if !reason.contains("no poll returned") => return None,
+        Anomaly::LostWrite | Anomaly::Unseen | Anomaly::PollSkip | Anomaly::IntPollSkip => {
+            "keep every acknowledged message, and let `poll` return them from the requested offset without gaps"
+        }
+        Anomaly::NonmonotonicPoll | Anomaly::IntNonmonotonicPoll => {
+            "let `poll` return messages in the order of their offsets, and none before the requested offset"
+        }
+        Anomaly::WrongEcho => "copy the request's `echo` field into the reply",
         _ => return None,
     })
 }

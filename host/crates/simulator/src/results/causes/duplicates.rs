@@ -1,4 +1,4 @@
-//! Explains a duplicate ID by who returned it: two nodes, or one node before and after a restart, or one node twice.
+//! Explains a duplicate ID or offset by who returned it: two nodes, or one node before and after a restart, or one node twice.
 
 use glomers_checker::checker::Anomaly;
 use glomers_checker::checker::verdict::{Finding, seconds};
@@ -28,6 +28,22 @@ pub(super) fn explain(finding: &Finding, run: &Run) -> Option<String> {
         }
         None => could_always_reply(run).then(|| format!("{node} repeated its own ID, without a restart")),
     }
+}
+
+/// Says which nodes gave one offset to two messages. `None` for any other finding, or if a poll is involved.
+pub(super) fn explain_offset(finding: &Finding, run: &Run) -> Option<String> {
+    let history = &run.history;
+    let [first, second, ..] = &finding.involved[..] else { return None };
+    let (first, second) = (history.op(first.op_index)?, history.op(second.op_index)?);
+    (finding.kind == Anomaly::InconsistentOffsets && first.f == "send" && second.f == "send").then_some(())?;
+    let (node, other) = (history.node_of(first.process)?, history.node_of(second.process)?);
+    Some(match restart_ns(node, &first, &second, run) {
+        _ if node != other => format!("{node} and {other} each returned this offset for a `send`"),
+        Some(time_ns) => {
+            format!("{node} was restarted at {}, and then returned an earlier offset", seconds(time_ns))
+        }
+        None => format!("{node} returned this offset for two `send` requests"),
+    })
 }
 
 fn of_two_nodes(node: &str, other: &str, history: &History) -> String {

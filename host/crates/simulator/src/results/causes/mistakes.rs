@@ -27,6 +27,7 @@ pub(super) fn find(results: &Results, finding: &Finding, nodes: &[String], run: 
     let livelock = crate::livelock::warning(run).filter(|_| is_stuck).map(|warning| warning.text);
     [
         rounded_ids(results, run).or_else(|| duplicates::explain(finding, run)),
+        duplicates::explain_offset(finding, run),
         empty_reads(finding, run),
         repeated_request(finding, run),
         silence(results, finding, nodes, run),
@@ -93,10 +94,6 @@ fn empty_reads(finding: &Finding, run: &Run) -> Option<String> {
 /// Explains a wrong result in a cluster whose nodes sent no message to each other or to a service.
 fn silence(results: &Results, finding: &Finding, nodes: &[String], run: &Run) -> Option<String> {
     let journal = &run.journal;
-    let needs_no_messages = matches!(
-        finding.kind,
-        Anomaly::DuplicateId | Anomaly::WrongEcho | Anomaly::UnansweredEcho | Anomaly::RefusedEcho
-    );
     let is_wrong_result = results.workload.valid == Valid::False
         && results.nodes.valid == Valid::True
         && !finding.kind.is_mere_unavailability();
@@ -104,8 +101,21 @@ fn silence(results: &Results, finding: &Finding, nodes: &[String], run: &Run) ->
         journal.messages().all(|message| is_client(journal.src(message)) || is_client(journal.dest(message)))
     };
     let is_journal_complete = run.observed().server.is_none() && !run.observed().has_unseen_calls;
-    (nodes.len() > 1 && is_wrong_result && !needs_no_messages && is_journal_complete && is_silent())
+    (nodes.len() > 1 && is_wrong_result && may_need_messages(finding, run) && is_journal_complete && is_silent())
         .then(|| "no node sent a message to another node or to a service, so each knows only what its own clients told it".to_owned())
+}
+
+/// Whether a message between nodes could have prevented a finding. It could not if a node contradicts itself.
+fn may_need_messages(finding: &Finding, run: &Run) -> bool {
+    use Anomaly::*;
+    let ops = finding.involved.iter().filter_map(|it| run.history.op(it.op_index));
+    let nodes = Vec::from_iter(ops.filter_map(|op| run.history.node_of(op.process)));
+    match finding.kind {
+        DuplicateId | WrongEcho | UnansweredEcho | RefusedEcho => false,
+        G0 | G1a | G1b | G1c | Internal | FutureRead | DirtyUpdate | UnwrittenRead | PrematureRead => false,
+        LostElement | ImpossibleSum => true,
+        _ => nodes.len() < 2 || nodes.iter().any(|node| *node != nodes[0]),
+    }
 }
 
 /// Names the first message that does not fit the default buffer of Go's `bufio.Scanner`, if a node has
