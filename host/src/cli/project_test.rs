@@ -80,8 +80,11 @@ pub(super) fn choices(directory: &Path) -> Result<Vec<ProjectTest>> {
 /// Resolves the code and the invariants of an entry of `tests` in the directory of its `host.toml`.
 fn rebase(flags: &mut Arguments, directory: &Path) {
     let resolved = |path: &Path| dunce::canonicalize(directory.join(path)).ok();
-    if let Some(plugin) = flags.plugin.as_ref().and_then(|plugin| resolved(plugin.as_ref())) {
-        flags.plugin = Some(as_argument(&plugin));
+    let successors = flags.spec.nemesis.iter_mut().flat_map(|faults| faults.plugins_mut());
+    for plugin in flags.run.plugin.iter_mut().chain(successors) {
+        if let Some(path) = resolved(plugin.as_ref()) {
+            *plugin = as_argument(&path);
+        }
     }
     let run = &mut *flags.run;
     for path in [&mut run.program, &mut run.bin, &mut flags.spec.invariants].into_iter().flatten() {
@@ -184,7 +187,11 @@ pub(super) fn complete(typed: &Arguments, command: Command) -> Result<Arguments>
     if has_nodes(&typed.spec) {
         (spec.node_count, spec.nodes, spec.node, spec.nodes_file) = Default::default();
     }
+    if typed.spec.nemesis.is_some() {
+        spec.nemesis = None;
+    }
     flags.spec = spec.overlay(&typed.spec).with_context(|| format!("the flags of {title}"))?;
+    flags.spec.nemesis = flags.spec.nemesis.take().or_else(|| typed.spec.nemesis.clone());
     // A solution need not survive faults that its challenge does not have.
     if command == Command::Hunt && challenge.is_some() && !is_other {
         flags.spec.nemesis.get_or_insert_default();

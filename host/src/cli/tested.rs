@@ -14,15 +14,21 @@ static TESTED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
 
 /// Notes the directory or file of a plugin, a workload or a program.
 pub(super) fn add(path: &Path) {
+    add_command(path, "");
+}
+
+/// Notes an executable with its arguments, which may name the code that it interprets.
+pub(super) fn add_command(path: &Path, arguments: &str) {
     let is_carried = || std::fs::read(path).is_ok_and(|wasm| bundled::is_unpacked(path, &wasm));
     let real = dunce::canonicalize(path).unwrap_or_else(|_| path.to_owned());
-    lock(&TESTED).insert(match from_here(&real) {
+    let name = match from_here(&real) {
         _ if bundled::is_source(path) || path.is_file() && is_carried() => {
             format!("{} (bundled)", real.file_stem().unwrap_or_default().display())
         }
         here if here == "." => real.display().to_string(),
         relative => Path::new(".").join(relative).display().to_string(),
-    });
+    };
+    lock(&TESTED).insert(name + arguments);
 }
 
 /// Notes that the command runs the component that a stored run has kept.

@@ -264,6 +264,70 @@ fn a_stored_failure_survives_its_fix_and_a_replay_tries_the_fix() {
 
 #[test]
 #[ignore = "suite: js"]
+fn a_stored_failure_of_a_program_survives_an_edit() {
+    with_language("js", |_| {
+        let mut project = Project::new("1", "js");
+        project.run("host new ../program --challenge 3a --lang js && cd ../program", 0);
+        let run = project.run("host test --time-limit 2", 1).after("next: host shrink ").to_owned();
+        project.run("echo 'if (' >> main.mjs", 0);
+        let shrunk = project.run(&format!("host shrink {run} --budget 2s"), 0);
+        assert!(shrunk.all.contains("the build that the run recorded") && shrunk.all.contains("INVALID"));
+        project.run("host why store/latest --budget 2s", 0);
+        project.run("host test --schedule store/latest", 254);
+        project.run(&format!("test -f {run}/program.image && host runs --keep 0 && test ! -e {run}"), 0);
+    });
+}
+
+#[test]
+#[ignore = "suite: js"]
+fn each_failed_challenge_has_its_own_remedy_and_the_summary_has_the_first() {
+    with_language("js", |_| {
+        let mut project = Project::with_bug("2", "duplicate-id");
+        project.run("host new ../other --challenge 3a --lang js --plugin && cd ..", 0);
+        let pins = "[challenges]\n2 = { plugin = 'mine' }\n3a = { plugin = 'other' }";
+        fs::write(project.place.path().join("host.toml"), pins).unwrap();
+        let screen = project.run("host challenges", 1);
+        let order = [
+            "challenge 2 failed",
+            "help: make each ID",
+            "next: host shrink store/unique-ids",
+            "challenge 3a failed",
+            "help: store each",
+        ];
+        assert!(order.map(|it| screen.all.find(it).expect(&screen.all)).is_sorted(), "{}", screen.all);
+        screen.assert_shows(&["cause: n", "help: make each ID", "next: host shrink store/unique-ids"]);
+    });
+}
+
+#[test]
+#[ignore = "suite: js"]
+fn a_cause_and_its_remedy_fit_the_mistake() {
+    with_language("js", |_| {
+        let txn = "const data = {};\nnode.on('txn', async ({ body: { txn } }) => {\n  for (const op of txn) {\n\
+            if (op[0] == 'w') data[op[1]] = op[2]; else op[2] = data[op[1]] ?? null;\n\
+            await new Promise((done) => setTimeout(done, 3));\n  }\n  return { type: 'txn_ok', txn };\n});";
+        let set = "const seen = new Set();\nnode.on('topology', () => ({ type: 'topology_ok' }));\n\
+            node.on('read', () => ({ type: 'read_ok', messages: [...seen] }));\nnode.on('gossip', () => {});\n\
+            node.on('broadcast', ({ body }) => {\n  seen.add(body.message);\n\
+            node.send('n0', { type: 'gossip', seen });\n  return { type: 'broadcast_ok' };\n});";
+        for (challenge, handlers, shown) in [
+            ("6c", Some(txn), ["(G1", "transaction in one step"]),
+            ("3b", Some(set), ["has a Set", "help: convert that collection"]),
+            ("5a", None, ["cause: n0 returned this offset for two", "help: give each message"]),
+        ] {
+            let mut project = Project::new(challenge, "js");
+            if let Some(handlers) = handlers {
+                let source = format!("import {{ node }} from 'glomers';\n{handlers}");
+                fs::write(project.directory.join("plugin.js"), source).unwrap();
+            }
+            let screen = project.run("host test --seed 3 --time-limit 2", 1);
+            assert!(!screen.assert_shows(&shown).last.contains("no node sent a message"), "{}", screen.last);
+        }
+    });
+}
+
+#[test]
+#[ignore = "suite: js"]
 fn a_command_without_code_takes_the_projects_test() {
     with_language("js", |_| {
         let mut project = Project::with_bug("3b", "no-retries");
@@ -271,6 +335,10 @@ fn a_command_without_code_takes_the_projects_test() {
         project.run("host hunt --runs 3", 0).assert_shows(&["hunting without faults"]);
         project.run("host test 3c --seed 3", 1);
         project.run("host test -w unique-ids --time-limit 2", 1).assert_shows(&["unique-ids on 5 nodes"]);
+        project.run("host test 3c --seed 3 --nemesis none", 0);
+        project.run("host hunt 3c --nemesis none --runs 1", 0).assert_shows(&["hunting without faults"]);
+        let tip = project.run("host challenges 1 --program . --env 'A=b c' --trace -- 2 'd e'", 254);
+        assert!(tip.all.replace('\n', "").contains(" --env 'A=b c' -- 2 'd e'"), "{}", tip.all);
         let tip = project.run("host challenges 3c --trace", 254);
         assert_eq!(tip.after("run: "), "host test 3c");
         fs::write(project.directory.join("host.toml"), "[challenges]\n3 = { plugin = '.' }").unwrap();
@@ -358,6 +426,8 @@ fn every_command_finds_the_project_from_a_subdirectory() {
             project.terminal.finish();
             fs::write(&file, "tests = ['-w broadcast --node-count 1 --time-limit 2']").unwrap();
         }
+        fs::write(&file, "tests = ['-w broadcast --node-count 1 --time-limit 2 --nemesis swap=.']").unwrap();
+        assert!(project.run("host test", 0).all.replace('\n', "").contains("swap=../.."));
         // A plugin that the project does not test gets no verdict of another.
         project.run("host new other --lang js && cd other && rm host.toml", 0);
         project.run("host test", 254).assert_shows(&["nothing to test"]);
@@ -369,13 +439,13 @@ fn every_command_finds_the_project_from_a_subdirectory() {
 fn the_log_shows_what_json_would_hide() {
     with_language("js", |_| {
         let mut project = Project::new("1", "js");
-        let source = "import { node } from 'glomers';\nnode.on('echo', ({ body }) => {\n  console.log('%d of', 2, NaN, { a: undefined });\n\
+        let source = "import { node } from 'glomers';\nnode.on('echo', ({ body }) => {\n  console.log('%d of', 2, NaN, { a: undefined }, Promise.resolve(4));\n\
             node.send('n0', { type: 'note', empty: new Set(), inner: [{ seen: new Map([[1, 2]]) }] });\n\
             return { type: 'echo_ok', echo: body.echo };\n});\nnode.on('note', () => {});";
         fs::write(project.directory.join("plugin.js"), source).unwrap();
         project.run("host test --time-limit 1", 0);
         let log = fs::read_to_string(project.directory.join("store/latest/node-logs/n0.log")).unwrap();
-        assert!(log.matches("2 of NaN { a: undefined }").count() > 1, "{log}");
+        assert!(log.matches("2 of NaN { a: undefined } Promise { 4 }").count() > 1, "{log}");
         assert_eq!(log.matches("at plugin.js:4 has a Map in `inner.0.seen`").count(), 1, "{log}");
     });
 }
@@ -386,7 +456,7 @@ fn a_file_that_a_go_plugin_opens_does_not_exist() {
     with_language("go", |_| {
         let mut project = Project::new("1", "go");
         let check = "package main\n\nimport \"os\"\n\nfunc init() {\n_, opened := os.Open(\"a\")\n_, seen := os.Stat(\"/b\")\n\
-            if !os.IsNotExist(opened) || !os.IsNotExist(seen) { panic(opened) }\n}\n";
+            if !os.IsNotExist(opened) || !os.IsNotExist(seen) || !os.IsNotExist(os.Remove(\"a\")) { panic(opened) }\n}\n";
         fs::write(project.directory.join("files.go"), check).unwrap();
         let screen = project.terminal.run("host test --time-limit 1");
         assert!(screen.all.contains("operations") && !screen.all.contains("panic"), "{}", screen.all);

@@ -21,7 +21,7 @@ impl Arguments {
         if self.run_here {
             glomers_processes::start_nodes_here();
         }
-        tested::add(&program.file);
+        tested::add_command(&program.file, &self.replay_arguments());
         // A node runs a name's component as it is, and only its log would say that the component is old.
         let words: Vec<_> = program.arguments.iter().map(|word| word.display().to_string()).collect();
         let is_host =

@@ -27,6 +27,9 @@ const UPGRADE: &str = "upgrade=";
 /// Allows nodes to return to their first plugin after an upgrade.
 const ROLLBACK: &str = "rollback";
 
+/// The name of the empty set.
+const NONE: &str = "none";
+
 impl Faults {
     /// The kinds of fault in the set.
     #[doc(hidden)]
@@ -67,6 +70,12 @@ impl Faults {
         self.upgrade.as_deref()
     }
 
+    /// The names of the plugins that nodes swap or upgrade to.
+    #[doc(hidden)]
+    pub fn plugins_mut(&mut self) -> impl Iterator<Item = &mut String> {
+        self.successor.iter_mut().chain(&mut self.upgrade)
+    }
+
     /// Whether upgraded nodes may restart with their first plugin.
     pub fn has_rollback(&self) -> bool {
         self.has_rollback
@@ -87,7 +96,7 @@ impl FromStr for Faults {
 
     fn from_str(text: &str) -> Result<Faults, String> {
         let (mut named, mut versions) = (Vec::new(), Faults::default());
-        for name in text.split(',').map(str::trim) {
+        for name in text.split(',').map(str::trim).filter(|_| text != NONE) {
             if name == SWAP || name == UPGRADE {
                 return Err(format!("`{name}` needs a plugin: {name}FILE"));
             } else if let Some(file) = name.strip_prefix(SWAP) {

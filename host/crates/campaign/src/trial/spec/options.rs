@@ -557,7 +557,7 @@ fn slow_timers(text: &str) -> Result<(String, u32), String> {
 fn faults() -> String {
     let known = Fault::names().join(", ");
     format!(
-        "Faults to inject, as a comma-separated list.\n\nThe faults are: {known}.\n\n\
+        "Faults to inject, as a comma-separated list.\n\nThe faults are: {known}. `none` removes the faults of a project's test.\n\n\
          `service` makes calls to lin-kv and the other services fail, as they can on NATS. `restore` restarts nodes on \
          older copies of their disks. `give-up` makes clients stop waiting for replies early.\n\n\
          `swap=FILE` hot swaps the plugin for FILE and back, on one node or on all.\n\n\
