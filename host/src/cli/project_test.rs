@@ -187,11 +187,7 @@ pub(super) fn complete(typed: &Arguments, command: Command) -> Result<Arguments>
     if has_nodes(&typed.spec) {
         (spec.node_count, spec.nodes, spec.node, spec.nodes_file) = Default::default();
     }
-    if typed.spec.nemesis.is_some() {
-        spec.nemesis = None;
-    }
     flags.spec = spec.overlay(&typed.spec).with_context(|| format!("the flags of {title}"))?;
-    flags.spec.nemesis = flags.spec.nemesis.take().or_else(|| typed.spec.nemesis.clone());
     // A solution need not survive faults that its challenge does not have.
     if command == Command::Hunt && challenge.is_some() && !is_other {
         flags.spec.nemesis.get_or_insert_default();

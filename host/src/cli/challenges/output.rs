@@ -4,7 +4,7 @@ use anyhow::Result;
 use glomers_grading::{Grade, Row, Solution, Summary};
 
 use crate::cli::junit::{Case, Problem};
-use crate::cli::terminal::{Cell, Table, Tone, mark_answer, print_either_table, print_line};
+use crate::cli::terminal::{Cell, Table, Tone, mark_answer, note_details, print_either_table, print_line};
 
 /// Prints the table, and the reason for each failure. `total` ends the answer if that must be repeated.
 pub(super) fn print_rows(rows: &[Row], total: &str) -> Result<()> {
@@ -27,7 +27,8 @@ pub(in crate::cli) fn print_remarks(
         if at == 0 {
             mark_failure(row, next.as_deref(), total);
         }
-        print_line(format!("{text}\n{}", next.unwrap_or_default()).trim_end())?;
+        print_line(text)?;
+        next.iter().for_each(|line| note_details(line.trim_end()));
     }
     Ok(())
 }

@@ -16,6 +16,8 @@ pub struct Faults {
     successor: Option<String>,
     upgrade: Option<String>,
     has_rollback: bool,
+    /// Whether the user has asked for no faults, which overrides the faults of another test.
+    is_cleared: bool,
 }
 
 /// The prefix of the plugin that nodes swap to, in a list of faults.
@@ -51,7 +53,7 @@ impl Faults {
 
     /// Returns the faults of `others`, with the swap and upgrade settings of `self`.
     fn with(&self, others: Faults) -> Faults {
-        Faults { faults: others.faults, released: others.released, ..self.clone() }
+        Faults { faults: others.faults, released: others.released, is_cleared: false, ..self.clone() }
     }
 
     /// Whether the set contains `fault`.
@@ -95,8 +97,11 @@ impl FromStr for Faults {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Faults, String> {
+        if text == NONE {
+            return Ok(Faults { is_cleared: true, ..Faults::default() });
+        }
         let (mut named, mut versions) = (Vec::new(), Faults::default());
-        for name in text.split(',').map(str::trim).filter(|_| text != NONE) {
+        for name in text.split(',').map(str::trim) {
             if name == SWAP || name == UPGRADE {
                 return Err(format!("`{name}` needs a plugin: {name}FILE"));
             } else if let Some(file) = name.strip_prefix(SWAP) {
@@ -118,6 +123,9 @@ impl FromStr for Faults {
 
 impl fmt::Display for Faults {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.is_cleared {
+            return f.write_str(NONE);
+        }
         let names = self.faults.iter().map(|fault| fault.as_str().to_owned());
         let swap = self.successor.iter().map(|file| format!("{SWAP}{file}"));
         let upgrade = self.upgrade.iter().map(|file| format!("{UPGRADE}{file}"));

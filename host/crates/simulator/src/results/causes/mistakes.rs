@@ -27,10 +27,9 @@ pub(super) fn find(results: &Results, finding: &Finding, nodes: &[String], run: 
     let livelock = crate::livelock::warning(run).filter(|_| is_stuck).map(|warning| warning.text);
     [
         rounded_ids(results, run).or_else(|| duplicates::explain(finding, run)),
-        duplicates::explain_offset(finding, run),
         empty_reads(finding, run),
         repeated_request(finding, run),
-        silence(results, finding, nodes, run),
+        silence(results, finding, nodes, run).or_else(|| duplicates::explain_offset(finding, run)),
         may_be_late(finding.kind).then(|| timed_out_final_reads(&run.history)).flatten(),
         timer,
         long_line(finding, run),
