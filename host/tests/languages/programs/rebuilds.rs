@@ -107,6 +107,23 @@ fn go_links_again_only_after_a_change_or_damage() {
 
 #[test]
 #[ignore = "suite: rust-programs"]
+fn programs_of_one_name_that_share_a_build_directory_get_their_own_code() {
+    let manifest = "[package]\nname = 'node'\nedition = '2021'";
+    let mut project = Project::with(&[
+        ("a/Cargo.toml", manifest),
+        ("a/src/main.rs", r#"fn main() { println!("first twin") }"#),
+        ("b/Cargo.toml", manifest),
+        ("b/src/main.rs", r#"fn main() { println!("second twin") }"#),
+    ]);
+    let shared = project.session.path().join("shared").display().to_string();
+    project.variables.push(("CARGO_BUILD_BUILD_DIR", shared));
+    for (program, text) in [("a", "first twin"), ("b", "second twin"), ("a", "first twin")] {
+        project.assert_prints(program, text);
+    }
+}
+
+#[test]
+#[ignore = "suite: rust-programs"]
 fn cargo_links_again_only_after_a_change_or_damage() {
     let manifest = "[package]\nname = 'node'\nedition = '2021'\n[dependencies]\nlib.path = '../lib'";
     let main = r#"fn main() { println!("{} {} {}", include_str!("word"), lib::WORD, env!("MOOD")) }"#;

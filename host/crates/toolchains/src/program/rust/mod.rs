@@ -293,7 +293,10 @@ struct Project<'a> {
 impl Project<'_> {
     fn cargo(&self, subcommand: &str) -> Command {
         let mut command = cargo(&self.directory);
-        command.arg(subcommand).env("CARGO_TARGET_DIR", self.cache.join("target"));
+        // Cargo would confuse projects of one name in a build directory that the user has configured.
+        command.arg(subcommand).envs(
+            ["CARGO_TARGET_DIR", "CARGO_BUILD_BUILD_DIR"].map(|name| (name, self.cache.join("target"))),
+        );
         command
     }
 
