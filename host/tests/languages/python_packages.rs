@@ -16,13 +16,13 @@ const PACKAGES: &str = r#"
 import os, pathlib, tarfile
 WHEEL = """
 import zipfile
-def wheel(directory, name, module, text="", needs=""):
-    file = f"{name}-1-py3-none-any.whl"
+def wheel(directory, name, module, text="", needs="", v=1):
+    file = f"{name}-{v}-py3-none-any.whl"
     with zipfile.ZipFile(f"{directory}/{file}", "w") as archive:
         archive.writestr(f"{module}.py", text)
-        archive.writestr(f"{name}-1.dist-info/METADATA", f"Metadata-Version: 2.1\\nName: {name}\\nVersion: 1\\n{needs}")
-        archive.writestr(f"{name}-1.dist-info/WHEEL", "Wheel-Version: 1.0\\nRoot-Is-Purelib: true\\nTag: py3-none-any\\n")
-        archive.writestr(f"{name}-1.dist-info/RECORD", "")
+        archive.writestr(f"{name}-{v}.dist-info/METADATA", f"Metadata-Version: 2.1\\nName: {name}\\nVersion: {v}\\n{needs}")
+        archive.writestr(f"{name}-{v}.dist-info/WHEEL", "Wheel-Version: 1.0\\nRoot-Is-Purelib: true\\nTag: py3-none-any\\n")
+        archive.writestr(f"{name}-{v}.dist-info/RECORD", "")
     return file
 """
 exec(WHEEL)
@@ -48,6 +48,11 @@ pathlib.Path("vendor/g/gen/__init__.py").write_text("from ._version import v")
 for tree, name, module in (tree, "deep", "deep"), (pathlib.Path("vendor/g"), "gen", "gen/_version"):
     (tree / "pyproject.toml").write_text(pathlib.Path("local/pyproject.toml").read_text())
     (tree / "backend.py").write_text(f"{WHEEL}\ndef build_wheel(directory, *_, **__): return wheel(directory, '{name}', '{module}', 'v = 1')")
+for v in 1, 2: wheel(".", "dep", "dep", f"v = {v}", v=v)
+wheel("vendor", "dep", "dep", "v = 0", v=0)
+wheel(".", "top", "top", "import dep", "Requires-Dist: dep\n")
+wheel(".", "old_top", "old_top", "import dep", "Requires-Dist: dep<2\n")
+wheel("vendor", "mid", "mid", "import sourced", "Requires-Dist: sourced\n")
 wheel(".", "core", "core/__init__", "attribute = 1")
 wheel(".", "core_plug", "core/plug", "", "Requires-Dist: core\n")
 wheel(".", "outer", "outer", "import inner", "Requires-Dist: inner\n")
@@ -91,20 +96,27 @@ fn only_the_providers_of_imports_are_installed_and_a_build_comes_last() {
             ("", &[][..], &[][..]),
             ("# See plot.py.\nimport outer", &["inner 1, outer 1"], &[]),
             ("import renamed, local", &["distant 1"], &[]),
-            ("try:\n    import sourced\nexcept ImportError:\n    pass", &[], &[]),
+            ("try:\n    import ujson\nexcept ImportError:\n    pass", &[], &[]),
+            ("import os\nif os.environ.get('DEBUG'):\n    import debugpy", &[], &[]),
+            ("from contextlib import suppress\nwith suppress(ImportError):\n    import uvloop", &[], &[]),
+            ("import utils.tested", &[], &[]),
             ("import importlib\nimportlib.import_module('plot')", &["spare 1"], &[]),
             ("import utils.spare", &["spare 1"], &[]),
             ("try:\n    import renamed\nexcept ImportError:\n    raise", &["distant 1"], &[]),
-            ("import acme.one, acme.two", &["acme_one 1", "acme_two 1"], &[]),
+            ("import acme.one, acme.two", &["acme_one 1", "acme_two 1", "acme_one 1, acme_two 1"], &[]),
             ("import sys\nif sys.platform == 'win32':\n    import colorama", &[], &[]),
             ("def unused():\n    import ipdb", &[], &[]),
             ("from core import attribute", &["core 1"], &[]),
-            ("from core import plug", &["core 1", "core 1, core_plug 1"], &[]),
-            ("import core.plug", &["core 1", "core 1, core_plug 1"], &[]),
+            ("from core import plug", &["core 1", "core 1, core_plug 1", "core 1, core_plug 1"], &[]),
+            ("import core.plug", &["core 1", "core 1, core_plug 1", "core 1, core_plug 1"], &[]),
             ("import importlib\nimportlib.import_module('renamed')", &["distant 1"], &[]),
             ("import sourced", &["sourced 1"], &["sourced"]),
             ("def load():\n    import sourced\nload()", &["sourced 1"], &["sourced"]),
-            ("try:\n    import sourced\nexcept ImportError:\n    exit(1)", &["sourced 1"], &["sourced"]),
+            (
+                "try:\n    import sourced\nexcept ImportError:\n    pass\nsourced",
+                &["sourced 1"],
+                &["sourced"],
+            ),
         ]
         .into_iter()
         .enumerate()
@@ -119,6 +131,7 @@ fn only_the_providers_of_imports_are_installed_and_a_build_comes_last() {
                 ("more.txt", more),
                 ("plot.py", "import spare"),
                 ("utils/spare.py", "import spare"),
+                ("utils/tested.py", "if __name__ == '__main__':\n    import hypothesis"),
                 ("echo.py", &program),
             ] {
                 fs::write(project.join(name), text).unwrap();
@@ -155,6 +168,9 @@ fn only_the_providers_of_imports_are_installed_and_a_build_comes_last() {
                 "import marked\nassert marked.origin == 'old'",
                 0,
             ),
+            ("top\n../vendor/dep-0-py3-none-any.whl", "import top\nassert top.dep.v == 0", 0),
+            ("dep\nold-top", "import dep, \\\n  old_top\nassert dep.v == 1", 0),
+            ("../vendor/mid-1-py3-none-any.whl\n../sourced-1.tar.gz", "import mid", 1),
             ("../unused\n../vendor/l", "import deep", 1),
             ("../unused\n../vendor/g", "import gen", 1),
             ("outer\n../fork/inner", "import outer\nassert outer.inner.origin == 'fork'", 1),
@@ -177,6 +193,13 @@ fn only_the_providers_of_imports_are_installed_and_a_build_comes_last() {
         let native = text.lines().find_map(|line| line.split_once("in real time: ")).expect(&text).1;
         let (has_passed, text) = shell(&project, native);
         assert!(has_passed, "{native}: {text}");
+
+        fs::create_dir(project.join("mine")).unwrap();
+        fs::write(project.join("mine/echo.py"), format!("import utils.tested\nopen('more.txt')\n{ECHO}"))
+            .unwrap();
+        let (_, text) = shell(&project, &test.replace("echo.py", "mine/echo.py"));
+        let native = text.lines().find_map(|line| line.split_once("in real time: ")).expect(&text).1;
+        assert!(shell(&project, native).0, "the project's root is on the path of {native}");
 
         let wrong = ECHO.replace("{**body,", "{**body, 'echo': 1,");
         fs::write(project.join("echo.py"), format!("import outer\n{wrong}")).unwrap();

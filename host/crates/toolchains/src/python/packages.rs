@@ -125,9 +125,9 @@ fn named_paths(file: &Path, flags: &[&str]) -> Vec<PathBuf> {
 }
 
 /// The checksum of the [`inputs`] of an installation, and of the files in the directory `local`.
-pub(crate) fn checksum_of(file: &Path, packages: &Path, local: Option<&Path>) -> [u8; 32] {
+pub(crate) fn checksum_of(file: &Path, packages: &Path, local: &[&Path]) -> [u8; 32] {
     let mut files = inputs(file, packages);
-    files.extend(local.into_iter().flat_map(local_packages::files_of));
+    files.extend(local.iter().copied().flat_map(local_packages::files_of));
     checksum(&files)
 }
 

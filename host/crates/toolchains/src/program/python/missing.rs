@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use super::imports::{Import, imports, is_standard, words};
+use super::imports::{Import, Need, imports, is_standard, words};
 use super::modules::{Modules, PACKAGES, PROJECT};
 use crate::files;
 
@@ -12,17 +12,15 @@ use crate::files;
 pub(super) struct Missing {
     /// Those without which the project's own code may fail.
     pub needed: BTreeSet<String>,
-    /// Those that the project's own code imports, even as an option.
+    /// The top-level modules that it may import, even on a condition.
+    pub possible: BTreeSet<String>,
+    /// Those that the project's own code imports anywhere.
     pub wanted: BTreeSet<String>,
     /// Those and the imports of packages. They are optional, because pip has installed each package's dependencies.
     pub all: BTreeSet<String>,
 }
 
 impl Missing {
-    pub fn is_provided_by(&self, modules: &BTreeSet<String>) -> bool {
-        !self.all.is_disjoint(modules)
-    }
-
     /// Whether a directory of packages has a missing module.
     pub fn is_in(&self, root: &Path) -> bool {
         self.all.iter().any(|it| has_module(root, it))
@@ -69,11 +67,14 @@ impl Modules {
                 if is_local && !is_standard(name) && !own.contains(name) {
                     absent.extend(absent_submodules(&import, path, packages));
                 }
-                if !absent.is_empty()
-                    && !import.is_optional
-                    && import.function.is_none_or(|it| self.may_call(it))
-                {
-                    missing.needed.extend(absent.clone());
+                let is_unreached = import.is_in_main && *path != self.entry
+                    || !absent.is_empty() && import.function.is_some_and(|it| !self.may_call(it));
+                let need = if is_unreached { Need::Never } else { import.need };
+                for name in &absent {
+                    missing.needed.extend((need == Need::Certain).then(|| name.clone()));
+                    missing
+                        .possible
+                        .extend((need > Need::Never && !name.contains('.')).then(|| name.clone()));
                 }
                 missing.wanted.extend(absent);
             }
@@ -86,7 +87,7 @@ impl Modules {
         missing.all.extend(missing.wanted.clone());
         if is_dynamic {
             // Any word of an import line makes a package available to `import_module`.
-            let is_absent = |it: &&String| !it.is_empty() && !is_standard(it) && !known.contains(*it);
+            let is_absent = |it: &&String| !is_standard(it) && !known.contains(*it);
             missing.all.extend(self.imports.iter().filter(is_absent).cloned());
         }
         missing

@@ -107,32 +107,38 @@ fn with_packages(
     mut roots: Vec<PathBuf>,
     arguments: &[&str],
 ) -> Result<(Modules, Native, Vec<String>)> {
-    let directories @ [_, project] = [directory_of(entry), project_of(directory_of(entry))];
+    let directories @ [directory, project] = [directory_of(entry), project_of(directory_of(entry))];
     let active = std::env::var_os("VIRTUAL_ENV").and_then(|path| packages::site_packages(Path::new(&path)));
     let environment = active.or_else(|| packages::of_environment(&directories));
     let python = environment.as_ref().and_then(|it| Some(it.ancestors().nth(3)?.join("bin/python3")));
     let python = python.filter(|it| it.is_file());
     roots.extend(environment.clone().filter(|_| python.is_none()));
     let mut installer = packages::requirements_file(&directories).map(|(_, file)| Installer::new(file, tool));
-    let mut packages = Vec::from_iter(environment);
     loop {
-        let native = native_command(python.as_deref(), &roots, arguments);
-        let modules = modules::collect(entry, &packages, &native)?;
-        let Some(installer) = &mut installer else {
-            let advice = packages::sync_advice(&directories).filter(|_| packages.is_empty());
-            return Ok((modules, native, Vec::from_iter(advice)));
+        let installed = installer.as_ref().map(Installer::roots).unwrap_or_default();
+        let packages = Vec::from_iter(environment.iter().chain(&installed).cloned());
+        let native = |own: &[PathBuf]| {
+            native_command(python.as_deref(), &[&roots[..], &installed, own].concat(), arguments)
         };
-        let missing = modules.missing(project, &packages, &installer.directories());
-        let Some(root) = installer.provide(&missing) else {
-            return Ok((modules, native, std::mem::take(&mut installer.notes)));
+        let modules = modules::collect(entry, &packages, &native(&[]))?;
+        let notes = match &mut installer {
+            Some(installer) => {
+                if installer.provide(&modules.missing(project, &packages, &installer.directories())) {
+                    continue;
+                }
+                std::mem::take(&mut installer.notes)
+            }
+            None => Vec::from_iter(packages::sync_advice(&directories).filter(|_| packages.is_empty())),
         };
-        // Python reads a package from one directory, so the directory that completes a package comes first.
-        if missing.wanted.iter().any(|it| it.contains('.') && missing::has_module(&root, it)) {
-            roots.insert(0, root.clone());
-        } else {
-            roots.push(root.clone());
-        }
-        packages.push(root);
+        // The simulator always has these directories on its module path.
+        let is_used = |root: &PathBuf| {
+            let is_elsewhere = |name: &&String| !missing::has_module(directory, name);
+            !roots.contains(root)
+                && modules.imports.iter().filter(is_elsewhere).any(|it| missing::has_module(root, it))
+        };
+        let native =
+            native(&Vec::from_iter([project.to_owned(), project.join("src")].into_iter().filter(is_used)));
+        return Ok((modules, native, notes));
     }
 }
 

@@ -107,7 +107,8 @@ impl Modules {
             };
             self.imports.extend(words(line).skip(1).take(count).map(str::to_owned));
         }
-        self.imports.extend(imports(text).iter().map(|it| it.package().to_owned()));
+        self.imports
+            .extend(imports(text).iter().map(|it| it.package().to_owned()).filter(|it| !it.is_empty()));
         self.bytes += text.len();
         self.files.insert(inside, text.to_owned());
         Ok(())

@@ -20,6 +20,8 @@ pub(super) struct Requirement {
     /// The [`normalized`] name of the package, or a guess from its path or URL.
     pub name: String,
     pub origin: Origin,
+    /// The URL of a requirement that does not come from an index.
+    url: Option<String>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -103,32 +105,34 @@ impl Requirements {
         }
     }
 
-    /// The versions and local directories that the file demands, for the packages that the entry at `index`
-    /// depends on.
-    pub fn constraints(&self, index: usize) -> Vec<String> {
-        let is_plain = |it: &&Requirement| it.origin == Origin::Index && !it.line.contains(" --");
-        let without_extras = |it: &Requirement| match (it.line.split_once('['), it.line.split_once(']')) {
-            (Some((name, _)), Some((_, rest))) => format!("{name}{rest}"),
-            _ => it.line.clone(),
-        };
-        let others = self.entries.iter().filter(|it| it.origin != self.entries[index].origin);
-        let versions = self.entries.iter().filter(is_plain).map(without_extras);
-        versions.chain(others.filter_map(Requirement::directory_constraint)).collect()
+    /// The versions and places that the other entries demand, for the packages that the `chosen` entries depend on.
+    pub fn constraints(&self, chosen: &[usize]) -> Vec<String> {
+        let others = self.entries.iter().enumerate().filter(|(index, _)| !chosen.contains(index));
+        others.filter_map(|(_, it)| it.constraint()).collect()
     }
 }
 
 impl Requirement {
+    pub fn directory(&self) -> Option<&Path> {
+        if let Origin::Directory(path) = &self.origin { Some(path) } else { None }
+    }
+
     /// The condition after the semicolon.
     pub fn marker(&self) -> Option<&str> {
         Some(self.line.split_once(';')?.1)
     }
 
-    /// The constraint that keeps pip from replacing a local directory with a wheel of the same name.
-    fn directory_constraint(&self) -> Option<String> {
-        let Origin::Directory(path) = &self.origin else { return None };
+    /// The line that makes pip choose this version, file or directory if another package depends on it.
+    fn constraint(&self) -> Option<String> {
         let name = Some(self.name.trim_matches('_')).filter(|it| !it.is_empty() && it.is_ascii())?;
         let marker = self.marker().map(|it| format!(" ;{it}")).unwrap_or_default();
-        Some(format!("{name} @ {}{marker}", Url::from_file_path(path).ok()?))
+        match (&self.url, self.line.split_once('['), self.line.split_once(']')) {
+            _ if self.line.contains(" --") || self.line.starts_with('-') => None,
+            (Some(url), ..) => Some(format!("{name} @ {url}{marker}")),
+            _ if self.origin != Origin::Index => None,
+            (_, Some((name, _)), Some((_, rest))) => Some(format!("{name}{rest}")),
+            _ => Some(self.line.clone()),
+        }
     }
 
     fn of(line: &str, directory: &Path) -> Requirement {
@@ -142,9 +146,12 @@ impl Requirement {
         let path =
             Url::parse(place).ok().and_then(|it| it.to_file_path().ok()).unwrap_or(directory.join(place));
         let is_place = given.is_some() || place.contains(['/', '\\']) || place.starts_with('.');
-        let origin = match dunce::canonicalize(path) {
+        let local = dunce::canonicalize(path).ok();
+        let remote = place.contains("://").then(|| demand[demand.find(place).unwrap_or(0)..].to_owned());
+        let url = local.as_ref().and_then(|it| Url::from_file_path(it).ok()).map(String::from).or(remote);
+        let origin = match local {
             _ if place.ends_with(".whl") => Origin::Wheel,
-            Ok(path) if is_place && path.is_dir() => Origin::Directory(path),
+            Some(path) if is_place && path.is_dir() => Origin::Directory(path),
             _ if is_place || [".gz", ".zip", ".tgz", ".bz2", ".tar"].iter().any(|it| place.ends_with(it)) => {
                 Origin::Source
             }
@@ -164,7 +171,12 @@ impl Requirement {
         };
         let name =
             name.split(|it: char| !it.is_alphanumeric() && !"-_.".contains(it)).next().unwrap_or_default();
-        Requirement { line: line.to_owned(), name: normalized(name), origin }
+        Requirement {
+            line: line.to_owned(),
+            name: normalized(name),
+            url: url.filter(|_| origin != Origin::Index),
+            origin,
+        }
     }
 }
 
@@ -210,8 +222,9 @@ mod tests {
         ];
         assert_eq!(Vec::from_iter(all.entries.iter().map(|it| (&*it.name, it.origin.clone()))), expected);
         assert_eq!(all.options, ["--no-index"]);
-        assert_eq!(all.constraints(1), ["Py.YAML==6 ; os_name == 'posix'"]);
         let local = format!("my_lib @ {}", Url::from_file_path(root.join("My-Lib")).unwrap());
-        assert_eq!(all.constraints(0), ["Py.YAML==6 ; os_name == 'posix'", &local]);
+        let remote = ["c @ https://h/x.zip", "d @ git+https://h/d.git@v1"];
+        assert_eq!(all.constraints(&[1]), ["Py.YAML==6 ; os_name == 'posix'", remote[0], remote[1]]);
+        assert_eq!(all.constraints(&[0, 4, 5]), [local]);
     }
 }
