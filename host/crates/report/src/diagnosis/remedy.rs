@@ -6,10 +6,15 @@ use glomers_simulator::results::Results;
 use super::{CYCLE, DROPPED, EMPTIED, UNHANDLED, causes, split_advice};
 use crate::findings::line;
 
+const OWN_OFFSET: &str = "give each message of a key its own offset; with several nodes, let one assign them, or reserve each with `cas`";
+
 /// The line with a remedy for a run that has failed. It is empty if none is known.
 pub fn help(results: &Results) -> String {
-    let remedy = results.gravest().and_then(|it| remedy(it.kind, &results.reason(), &causes(results)));
-    labelled(remedy)
+    let (finding, reason) = (results.gravest().or(results.unjudged.first()), results.reason());
+    if reason.contains("as if writes were not replicated") {
+        return labelled(Some("send the writes of each transaction to the other nodes".to_owned()));
+    }
+    labelled(finding.and_then(|it| remedy(it.kind, &reason, &causes(results))))
 }
 
 /// The line with a remedy for a test that cannot start for this reason. It is empty if none is known.
@@ -84,13 +89,31 @@ fn of_kind(kind: Anomaly, reason: &str, causes: &[&str]) -> Option<&'static str>
             "give each ID a counter, and increment and read it in one step"
         }
         Anomaly::DuplicateId => "make each ID from the node's name and a counter",
+        Anomaly::LostElement if has("returns it as the string") => {
+            "return each value with the type that it came with"
+        }
+        Anomaly::LostElement if has("its own last read lacks") => {
+            "store each value before you acknowledge it, and never remove or replace stored values"
+        }
+        Anomaly::LostElement if has("no node forwarded ") => {
+            "forward each new value, also if it came from another node"
+        }
+        Anomaly::ImpossibleSum if has(" too high") => {
+            "apply each addition once, even if a call or a message is repeated"
+        }
+        Anomaly::ImpossibleSum if has(" too low") => {
+            "add each request's `delta` in one atomic step, such as a `cas` that you retry until it succeeds"
+        }
+        Anomaly::ImpossibleSum if has("different counts") => "let `read` include the additions of every node",
+        Anomaly::LostWrite if has(" different messages: ") => OWN_OFFSET,
+        _ if has("with error 20 (") && has(" keeps answering ") => {
+            "treat error 20 as an empty value, and create the key with `create_if_not_exists`"
+        }
+        _ if has(" keeps answering ") => return None,
         _ if has(" never replied to the ") => "reply on every path of that handler",
         _ if is_silent => "share each update with the other nodes, by messages or through a service",
         Anomaly::InconsistentOffsets if has(" was restarted at ") => {
             "keep each key's log on disk or in a service"
-        }
-        Anomaly::InconsistentOffsets if has(" each returned this offset") => {
-            "let one node assign the offsets of a key, or reserve each offset with `cas` in lin-kv"
         }
         _ => return rule_of(kind, reason),
     })
@@ -106,7 +129,7 @@ fn rule_of(kind: Anomaly, reason: &str) -> Option<&'static str> {
         Anomaly::G1a | Anomaly::DirtyUpdate => {
             "let a request that fails with a definite error change nothing"
         }
-        Anomaly::InconsistentOffsets => "give each message of a key its own offset, and never change it",
+        Anomaly::InconsistentOffsets => OWN_OFFSET,
         // Queues and registers can lose a write too.
         Anomaly::LostWrite if !reason.contains("no poll returned") => return None,
         Anomaly::LostWrite | Anomaly::Unseen | Anomaly::PollSkip | Anomaly::IntPollSkip => {

@@ -41,18 +41,25 @@ pub(super) fn find(results: &Results, finding: &Finding, nodes: &[String], run: 
     .collect()
 }
 
-/// Suggests rounding if every duplicated ID exceeds 2^53 and has the digits that a double prints. A double can
-/// also hold an exact ID that ends in zero bits, so some ID must have other digits than its value, or use the last
-/// bit of the double.
+/// Suggests rounding if every ID has the digits that a double prints, and every duplicated one exceeds 2^53. An exact
+/// ID that ends in zero bits or zero digits has such digits too, so some ID must use the double's full precision.
 fn rounded_ids(results: &Results, run: &Run) -> Option<String> {
     let is_double = |text: &str, needs_proof: bool| {
         text.parse::<f64>().is_ok_and(|number| {
-            let is_exact = text == format!("{number:.0}");
-            let is_printed = text.contains(['e', 'E', '.']) || text == format!("{number}") || is_exact;
-            number.abs() > MAX_EXACT && is_printed && !(needs_proof && is_exact && number.to_bits() % 2 == 0)
+            let (is_exact, is_float) = (text == format!("{number:.0}"), text.contains(['e', 'E', '.']));
+            let last_digit = 10f64.powi((text.len() - text.trim_end_matches('0').len()) as i32);
+            let is_precise = match is_exact {
+                true => number.to_bits() % 2 == 1 && last_digit < 100.0,
+                false => is_float || last_digit <= number.abs().next_up() - number.abs(),
+            };
+            let is_printed = is_float || is_exact || text == format!("{number}");
+            number.abs() > MAX_EXACT && is_printed && (is_precise || !needs_proof)
         })
     };
-    let has_proof = || run.history.oks("generate").any(|op| is_double(&op.value.to_string(), true));
+    let ids = || run.history.oks("generate").map(|op| op.value.to_string());
+    let is_too_exact =
+        |id: &String| id.parse::<f64>().is_ok_and(|it| it.abs() > MAX_EXACT) && !is_double(id, false);
+    let has_proof = || ids().any(|id| is_double(&id, true)) && !ids().any(|id| is_too_exact(&id));
     let is_rounded = |finding: &Finding| {
         let op = finding.op_index.and_then(|op| run.history.op(op));
         op.is_some_and(|op| is_double(&op.value.to_string(), false))

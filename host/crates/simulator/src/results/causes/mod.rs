@@ -6,6 +6,7 @@ mod carriers;
 mod counts;
 mod duplicates;
 mod failed_cas;
+mod final_reads;
 mod hang;
 mod logged;
 mod mistakes;
@@ -74,6 +75,9 @@ pub(super) fn explain(mut results: Results, nodes: &[String], run: &Run) -> Resu
         causes.extend(
             failed_cas::may_explain(finding, run).then(|| failed_cas::first(&calls, &counts, run)).flatten(),
         );
+        if causes.is_empty() && finding.details.is_empty() && !has_timeouts {
+            causes.extend(final_reads::explain(finding, &counts, run));
+        }
         results.violations[gravest].details.extend(causes);
     }
     results

@@ -131,7 +131,13 @@ fn behind_sum<'a>(
         error(result + total(stale.current.as_ref()) - total(stale.returned.as_ref())) == Some(0)
     });
     let lost = || lost_update(result, counts, replies, overwrites, run);
-    Some((blamed, (!is_complete).then(lost).flatten()))
+    let lost = (!is_complete).then(lost).flatten();
+    // Stale reads that account for only a small part of the error hide its real cause.
+    let behind = |(_, stale): StaleReply<'_>| total(stale.current.as_ref()) - total(stale.returned.as_ref());
+    let of_node =
+        uncorrected(replies, end).into_iter().filter(|(reply, _)| reply.node == node).map(behind).sum();
+    let halves_error = |gain: i128| error(result + gain).map(|it| it * 2) <= error(result);
+    Some((blamed.filter(|it| lost.is_some() || halves_error(behind(*it)) || halves_error(of_node)), lost))
 }
 
 /// Finds the write that explains a counter's wrong `result`. It prefers one that lowered a count.
