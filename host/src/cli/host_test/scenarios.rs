@@ -19,6 +19,7 @@ use glomers_simulator::Test;
 use glomers_simulator::nemesis::{Action, Episode};
 use glomers_simulator::random::Seed;
 use glomers_simulator::schedule::{Entry, Operation};
+use glomers_toolchains::program::is_program;
 use glomers_toolchains::{from_here, is_project};
 use serde_json::json;
 
@@ -120,7 +121,14 @@ fn replay_one(typed: &Arguments, ready: &Ready, is_only: bool) -> Result<(Verdic
         && run.outcome.results.valid == Valid::True
         && json::field(&stored, "valid?") == Some("false")
     {
-        add_caveat("The stored run no longer fails with your current code.".to_owned());
+        let tested = plan.trial.subject.name().and_then(|it| dunce::canonicalize(&it.name).ok());
+        let own = scenario.header.plugin.as_ref().and_then(|it| beside_store(path, &it.name));
+        add_caveat(match own.filter(|own| Some(own) != tested.as_ref()) {
+            Some(own) => {
+                format!("The stored run tested {}, but this replay has tested other code.", from_here(&own))
+            }
+            None => "The stored run no longer fails with your current code.".to_owned(),
+        });
     }
     let (verdict, problem) = (run.verdict, junit::Problem::of(&plan.criteria, test, &run, &command));
     let case = Case { name: path.display().to_string(), seconds: run.outcome.wall.as_secs_f64(), problem };
@@ -272,7 +280,10 @@ pub(in crate::cli) fn prepare(typed: &Arguments, path: &Path) -> Result<Ready> {
     } else if arguments.program.is_none() {
         match (&header.plugin, header.program.split_first()) {
             (Some(_), Some((program, rest))) => {
-                arguments.program = Some(program.into());
+                let is_here =
+                    is_program(program.as_ref()) || program.ends_with(".toml") && Path::new(program).exists();
+                let elsewhere = beside_store(path, program).filter(|_| !is_here);
+                arguments.program = Some(elsewhere.map_or(program.clone(), |it| as_argument(&it)).into());
                 arguments.program_arguments = rest.iter().map(Into::into).collect();
             }
             (Some(plugin), None) => {
@@ -303,9 +314,19 @@ pub(in crate::cli) fn prepare(typed: &Arguments, path: &Path) -> Result<Ready> {
     Ok(Ready { scenario, arguments, plan })
 }
 
-/// The project around a scenario, if that is what its plugin `.` means. A stored run was recorded in the working
-/// directory, unless that is no project.
+/// Resolves a path of a stored run in the directory that has the run's `store`, where it was probably recorded.
+fn beside_store(schedule: &Path, path: &str) -> Option<PathBuf> {
+    let schedule = dunce::canonicalize(schedule).ok()?;
+    let store = schedule.ancestors().nth(3).filter(|it| it.ends_with("store"))?;
+    dunce::canonicalize(store.with_file_name(path)).ok()
+}
+
+/// The project of a scenario's plugin, if its path does not mean that project in the working directory. A stored
+/// run was recorded in the working directory, unless that has no such project.
 fn project_of(scenario: &Path, plugin: &PluginName) -> Option<String> {
+    if plugin.name.contains('/') && !Path::new(&plugin.name).exists() {
+        return beside_store(scenario, &plugin.name).as_deref().map(as_argument);
+    }
     let is_meant = plugin.name == "." && (plugin.hash.is_none() || !is_project(Path::new(".")));
     let scenario = std::path::absolute(scenario).ok().filter(|_| is_meant)?;
     scenario.ancestors().find(|dir| is_project(dir)).map(as_argument)
