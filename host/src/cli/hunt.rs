@@ -286,7 +286,9 @@ impl Printer<'_> {
             (Event::OtherShards(runs), _, Some(corpus)) if !is_quiet => {
                 format!("{} also records {} by other shards", corpus.display(), counted(runs as usize, "run"))
             }
-            (Event::SearchStarted, Some(faults), _) if !is_quiet && *faults == Default::default() => {
+            (Event::SearchStarted, Some(faults), _)
+                if !is_quiet && faults.only(|_| true) == Default::default() =>
+            {
                 "hunting without faults; use --nemesis to choose some".to_owned()
             }
             (Event::SearchStarted, Some(faults), _) if !is_quiet => {

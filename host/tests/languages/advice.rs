@@ -253,6 +253,8 @@ fn a_stored_failure_survives_its_fix_and_a_replay_tries_the_fix() {
         project.run("host test --schedule store/failed", 1);
         project.edit("none");
         project.run("host test --schedule store/failed", 0).assert_shows(&["no longer fails"]);
+        let elsewhere = format!("cp -R . ../copy && (cd ../copy && host test --schedule ../mine/{folder})");
+        project.run(&elsewhere, 0).assert_shows(&["has tested other code"]);
         let shrunk = project.run(&format!("host shrink {folder} --budget 2s"), 0);
         project.run("host why store/latest --budget 2s", 0);
         project.run(shrunk.after("replay: "), 1).assert_shows(&["no longer reproduces"]);
@@ -269,6 +271,7 @@ fn a_stored_failure_of_a_program_survives_an_edit() {
         let mut project = Project::new("1", "js");
         project.run("host new ../program --challenge 3a --lang js && cd ../program", 0);
         let run = project.run("host test --time-limit 2", 1).after("next: host shrink ").to_owned();
+        project.run(&format!("(cd .. && host test --schedule program/{run})"), 1);
         project.run("echo 'if (' >> main.mjs", 0);
         let shrunk = project.run(&format!("host shrink {run} --budget 2s"), 0);
         assert!(shrunk.all.contains("the build that the run recorded") && shrunk.all.contains("INVALID"));
@@ -301,6 +304,17 @@ fn each_failed_challenge_has_its_own_remedy_and_the_summary_has_the_first() {
 
 #[test]
 #[ignore = "suite: js"]
+fn grading_stores_a_run_that_misses_a_target() {
+    with_language("js", |_| {
+        let mut project = Project::with_bug("3d", "chatty");
+        let screen = project.run("host challenges 3d", 1);
+        let run = screen.assert_shows(&["help: send "]).after("next: host report ").replace(" --open", "");
+        project.assert_is_own(&run);
+    });
+}
+
+#[test]
+#[ignore = "suite: js"]
 fn a_cause_and_its_remedy_fit_the_mistake() {
     with_language("js", |_| {
         let txn = "const data = {};\nnode.on('txn', async ({ body: { txn } }) => {\n  for (const op of txn) {\n\
@@ -310,7 +324,44 @@ fn a_cause_and_its_remedy_fit_the_mistake() {
             node.on('read', () => ({ type: 'read_ok', messages: [...seen] }));\nnode.on('gossip', () => {});\n\
             node.on('broadcast', ({ body }) => {\n  seen.add(body.message);\n\
             node.send('n0', { type: 'gossip', seen });\n  return { type: 'broadcast_ok' };\n});";
+        let broadcast = |handler: &str| {
+            format!(
+                "let seen = [];\nnode.on('topology', () => ({{ type: 'topology_ok' }}));\n\
+                node.on('read', () => ({{ type: 'read_ok', messages: seen }}));\n\
+                node.on('gossip', ({{ body }}) => {{ seen.push(body.value); }});\n\
+                node.on('broadcast', ({{ body: {{ message }} }}) => {{ {handler}; return {{ type: 'broadcast_ok' }}; }});"
+            )
+        };
+        let counter = |add: &str| {
+            format!(
+                "let sum = 0;\nnode.on('read', () => ({{ type: 'read_ok', value: sum }}));\n\
+                node.on('more', ({{ body }}) => {{ sum += body.delta; }});\n\
+                node.on('add', ({{ body: {{ delta }} }}) => {{ {add}; return {{ type: 'add_ok' }}; }});"
+            )
+        };
+        let to_all = |delta| {
+            format!("for (const id of ['n0', 'n1', 'n2']) node.send(id, {{ type: 'more', delta: {delta} }})")
+        };
+        let one_hop = broadcast(
+            "seen.push(message); node.send(node.id == 'n0' ? 'n1' : 'n0', { type: 'gossip', value: message })",
+        );
+        let clock =
+            "node.on('generate', () => ({ type: 'generate_ok', id: JSON.rawJSON(Date.now() + '001000') }));";
         for (challenge, handlers, shown) in [
+            (
+                "3a",
+                Some(&*broadcast("seen.push('' + message)")),
+                ["as the string", "help: return each value"],
+            ),
+            (
+                "3a",
+                Some(&broadcast("seen = [message]")),
+                ["its own last read lacks", "never remove or replace"],
+            ),
+            ("3b", Some(&one_hop), ["cause: no node forwarded", "help: forward each new value"]),
+            ("4", Some(&counter(&to_all("1"))), ["too low", "help: add each request's `delta`"]),
+            ("4", Some(&counter(&to_all("2 * delta"))), ["too high", "help: apply each addition once"]),
+            ("2", Some(clock), ["Duplicate ID", "a counter"]),
             ("6c", Some(txn), ["(G1", "transaction in one step"]),
             ("3b", Some(set), ["has a Set", "help: convert that collection"]),
             ("5a", None, ["cause: n0 returned this offset for two", "help: give each message"]),
@@ -320,7 +371,7 @@ fn a_cause_and_its_remedy_fit_the_mistake() {
                 let source = format!("import {{ node }} from 'glomers';\n{handlers}");
                 fs::write(project.directory.join("plugin.js"), source).unwrap();
             }
-            let screen = project.run("host test --seed 3 --time-limit 2", 1);
+            let screen = project.run("host test --seed 3 --time-limit 2 --nemesis none", 1);
             assert!(!screen.assert_shows(&shown).last.contains("no node sent a message"), "{}", screen.last);
         }
     });
@@ -427,7 +478,13 @@ fn every_command_finds_the_project_from_a_subdirectory() {
             fs::write(&file, "tests = ['-w broadcast --node-count 1 --time-limit 2']").unwrap();
         }
         fs::write(&file, "tests = ['-w broadcast --node-count 1 --time-limit 2 --nemesis swap=.']").unwrap();
-        assert!(project.run("host test", 0).all.replace('\n', "").contains("swap=../.."));
+        assert!(
+            project
+                .run("host test", 0)
+                .all
+                .replace('\n', "")
+                .contains(&format!("swap={}", project.directory.display()))
+        );
         // A plugin that the project does not test gets no verdict of another.
         project.run("host new other --lang js && cd other && rm host.toml", 0);
         project.run("host test", 254).assert_shows(&["nothing to test"]);

@@ -42,6 +42,8 @@ pub fn why_large(problem: &Problem) -> Option<String> {
 pub struct Counterexample {
     /// A description of the anomaly.
     pub text: String,
+    /// The line with a remedy. It is empty if none is known.
+    pub help: String,
     /// The events of the run, one sentence each.
     pub story: Vec<String>,
     /// The stored files.
@@ -132,10 +134,11 @@ impl Replay {
         let replay = |folder: &Path| {
             format!("{HOST} test --schedule {}", quoted_path(from_here(&schedule_in(folder))))
         };
+        let help = glomers_report::diagnosis::help(&outcome.results);
         let verdict = Verdict::decide(&outcome.results, Conditions::default());
         let kept = RunResult { outcome, verdict }.store_with(&keeping, &test, test.seed, replay, &[])?;
         let story = kept.recording.as_ref().map(story::timeline).unwrap_or_default();
 
-        Ok(Counterexample { text, story, kept, shrunk })
+        Ok(Counterexample { text, help, story, kept, shrunk })
     }
 }

@@ -81,7 +81,7 @@ const SKELETONS: &[Skeleton] = &[
             kv: source!("kv.go", "go/kv.go"),
             build: Some("go build -o node ."),
             executable: "./node",
-            ignored: "/node\n",
+            ignored: "/node\n/node.bin\n",
         }),
         type_of: go_type,
         empty: ["0", r#""""#, "TYPE{}", "TYPE{}"],
