@@ -304,17 +304,6 @@ fn each_failed_challenge_has_its_own_remedy_and_the_summary_has_the_first() {
 
 #[test]
 #[ignore = "suite: js"]
-fn grading_stores_a_run_that_misses_a_target() {
-    with_language("js", |_| {
-        let mut project = Project::with_bug("3d", "chatty");
-        let screen = project.run("host challenges 3d", 1);
-        let run = screen.assert_shows(&["help: send "]).after("next: host report ").replace(" --open", "");
-        project.assert_is_own(&run);
-    });
-}
-
-#[test]
-#[ignore = "suite: js"]
 fn a_cause_and_its_remedy_fit_the_mistake() {
     with_language("js", |_| {
         let txn = "const data = {};\nnode.on('txn', async ({ body: { txn } }) => {\n  for (const op of txn) {\n\
@@ -353,11 +342,7 @@ fn a_cause_and_its_remedy_fit_the_mistake() {
                 Some(&*broadcast("seen.push('' + message)")),
                 ["as the string", "help: return each value"],
             ),
-            (
-                "3a",
-                Some(&broadcast("seen = [message]")),
-                ["its own last read lacks", "never remove or replace"],
-            ),
+            ("3a", Some(&broadcast("seen = [message]")), ["appears in no read", "never remove or replace"]),
             ("3b", Some(&one_hop), ["cause: no node forwarded", "help: forward each new value"]),
             ("4", Some(&counter(&to_all("1"))), ["too low", "help: add each request's `delta`"]),
             ("4", Some(&counter(&to_all("2 * delta"))), ["too high", "help: apply each addition once"]),

@@ -80,7 +80,12 @@ fn shell(directory: &Path, command: &str) -> (bool, String) {
     );
     let mut shell = Command::new("sh");
     let output = output(
-        shell.args(["-c", command]).current_dir(directory).env("PATH", path).env_remove("VIRTUAL_ENV"),
+        shell
+            .args(["-c", command])
+            .current_dir(directory)
+            .env("PATH", path)
+            .env_remove("VIRTUAL_ENV")
+            .env("PIP_NO_CACHE_DIR", "1"),
     );
     (output.status.success(), String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
 }

@@ -92,7 +92,10 @@ fn of_kind(kind: Anomaly, reason: &str, causes: &[&str]) -> Option<&'static str>
         Anomaly::LostElement if has("returns it as the string") => {
             "return each value with the type that it came with"
         }
-        Anomaly::LostElement if has("its own last read lacks") => {
+        Anomaly::LostElement
+            if has("its own last read lacks")
+                || causes.is_empty() && reason.contains("appears in no read") =>
+        {
             "store each value before you acknowledge it, and never remove or replace stored values"
         }
         Anomaly::LostElement if has("no node forwarded ") => {

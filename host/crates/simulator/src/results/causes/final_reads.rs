@@ -45,7 +45,9 @@ fn of_element(add: &Op, last_reads: &BTreeMap<&str, &Op>, run: &Run) -> Option<S
         return Some(format!("{origin} got the number {value}, but returns it as the string {quoted}"));
     }
     if !has(own, &|it| *it == add.value) {
-        return Some(format!("{origin} acknowledged {value}, but its own last read lacks that value"));
+        // With a single node, the finding says as much.
+        return (last_reads.len() > 1)
+            .then(|| format!("{origin} acknowledged {value}, but its own last read lacks that value"));
     }
     let scalar = scalars::only(&add.value.to_string())?;
     let mut receivers = BTreeSet::new();
