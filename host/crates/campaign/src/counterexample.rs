@@ -40,10 +40,8 @@ pub fn why_large(problem: &Problem) -> Option<String> {
 
 /// A shrunk failing run that has been stored.
 pub struct Counterexample {
-    /// A description of the anomaly.
+    /// A description of the anomaly, with a remedy if one is known.
     pub text: String,
-    /// The line with a remedy. It is empty if none is known.
-    pub help: String,
     /// The events of the run, one sentence each.
     pub story: Vec<String>,
     /// The stored files.
@@ -127,6 +125,10 @@ impl Replay {
                 outcome.results.errors.findings.iter().find(|finding| finding.kind == Anomaly::ErrorReply);
             text.extend(errors.map(|finding| findings::line("  ", &finding.text)));
         }
+        // The remedy is that of the most serious violation.
+        if finding.is_some() && finding == outcome.results.gravest() {
+            text += &glomers_report::diagnosis::help(&outcome.results);
+        }
         text.truncate(text.trim_end().len());
         keeping.flags = spec.to_string();
         keeping.expect = Some(problem.to_string());
@@ -134,11 +136,10 @@ impl Replay {
         let replay = |folder: &Path| {
             format!("{HOST} test --schedule {}", quoted_path(from_here(&schedule_in(folder))))
         };
-        let help = glomers_report::diagnosis::help(&outcome.results);
         let verdict = Verdict::decide(&outcome.results, Conditions::default());
         let kept = RunResult { outcome, verdict }.store_with(&keeping, &test, test.seed, replay, &[])?;
         let story = kept.recording.as_ref().map(story::timeline).unwrap_or_default();
 
-        Ok(Counterexample { text, help, story, kept, shrunk })
+        Ok(Counterexample { text, story, kept, shrunk })
     }
 }

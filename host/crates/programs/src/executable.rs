@@ -22,6 +22,7 @@ pub struct Executable {
     model: ProcessModel,
     /// A hash of the command, or of the script and its interpreter.
     code_hash: blake3::Hash,
+    image: Arc<[u8]>,
 }
 
 #[derive(Clone)]
@@ -43,7 +44,7 @@ impl Executable {
     /// Compiles a WASI preview 1 command, or takes it from the cache. The error says why the file cannot be run.
     pub fn command(cache: &Cache, wasm: &[u8]) -> Result<Executable> {
         Command::load(cache, wasm)
-            .map(|tiers| Executable::new(Format::Command(Arc::new(tiers)), blake3::hash(wasm)))
+            .map(|tiers| Executable::new(Format::Command(Arc::new(tiers)), blake3::hash(wasm), wasm))
     }
 
     /// Compiles an interpreter, or takes it from the cache. It is a component of [`SCRIPT_WORLD`](super::SCRIPT_WORLD), and each
@@ -51,11 +52,15 @@ impl Executable {
     pub fn script(cache: &Cache, interpreter: &[u8], source: &str) -> Result<Executable> {
         let code_hash = blake3::keyed_hash(blake3::hash(source.as_bytes()).as_bytes(), interpreter);
         let interpreter = Interpreter::load(cache, interpreter)?;
-        Ok(Executable::new(Format::Script { interpreter, source: source.into() }, code_hash))
+        Ok(Executable::new(
+            Format::Script { interpreter, source: source.into() },
+            code_hash,
+            source.as_bytes(),
+        ))
     }
 
-    fn new(format: Format, code_hash: blake3::Hash) -> Executable {
-        Executable { format, model: ProcessModel::V1, code_hash }
+    fn new(format: Format, code_hash: blake3::Hash, image: &[u8]) -> Executable {
+        Executable { format, model: ProcessModel::V1, code_hash, image: image.into() }
     }
 
     /// Selects the model of its processes. The default is the first one, which embedders of earlier releases rely on.
@@ -129,6 +134,11 @@ impl Executable {
 /// A hash of all the code that the processes of an executable run. For a script, that includes the interpreter.
 pub fn code_hash(executable: &Executable) -> blake3::Hash {
     executable.code_hash
+}
+
+/// The bytes that an executable was made from: a WASI command, or the source text that its interpreter gets.
+pub fn image(executable: &Executable) -> Arc<[u8]> {
+    executable.image.clone()
 }
 
 /// The optimization of an executable whose new processes still run baseline code.

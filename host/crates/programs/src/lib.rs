@@ -22,7 +22,7 @@ mod source;
 mod threads;
 mod wasi;
 
-pub use self::executable::{Executable, code_hash, pending_upgrade};
+pub use self::executable::{Executable, code_hash, image, pending_upgrade};
 pub use self::exit::{Exit, Stop};
 pub use self::files::{Damage, DiskCommand, DiskRequest, SyncScope};
 pub use self::goroutines::GoroutineStack;

@@ -98,7 +98,6 @@ impl Failure {
     pub fn of(trial: &Trial, small: &Counterexample) -> Failure {
         let events: String = small.story.iter().map(|event| findings::line("    ", event)).collect();
         let mut next_steps = format!("{}  replay: {}\n", report_path(&small.kept), replay(&small.schedule()));
-        next_steps += &small.help;
         if trial.subject.is_deterministic() {
             next_steps += &next_step("debug", &small.kept.folder);
         }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::{Context, Result, anyhow, bail};
-use glomers_programs::{Executable, Options, ProcessModel, code_hash};
+use glomers_programs::{Executable, Options, ProcessModel, code_hash, image};
 use glomers_protocol::HOST;
 use glomers_runtime::sandbox::Cache;
 use glomers_simulator::Test;
@@ -105,7 +105,7 @@ impl Source for ProgramSource {
         let advice = |native: &_| native_test(native, spec, &request.arguments);
         let model = spec.process_model.and_then(ProcessModel::numbered).unwrap_or(ProcessModel::LATEST);
         let built = loader.build_program(path, model, &advice)?;
-        components::remember(&built.hash, built.image);
+        components::remember(&built.hash, image(&built.executable));
         let options = process_options(spec, &request.arguments);
         let name = PluginName { name: path.display().to_string(), hash: Some(built.hash) };
         let program =

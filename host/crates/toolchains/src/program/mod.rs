@@ -16,7 +16,6 @@ use std::fmt;
 use std::fs::{self, File};
 use std::io::Read;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 
 use anyhow::{Context, Result, bail};
 use glomers_programs::{Executable, ProcessModel};
@@ -37,9 +36,6 @@ pub struct Program {
     pub executable: Executable,
     /// A hash of the program's code, which identifies its version.
     pub hash: String,
-    /// The bytes that `hash` covers: a WASI command, or the source text that an interpreter gets. [`restore`]
-    /// takes them.
-    pub image: Arc<[u8]>,
     /// The commands that build and run the program natively.
     pub native: Native,
     /// Differences from a native build that the user should know about.
@@ -103,7 +99,7 @@ pub fn build_for(path: &Path, model: ProcessModel) -> Result<Program> {
     Ok(Program { executable: program.executable.with_model(model), ..program })
 }
 
-/// Loads the [`Program::image`] of an earlier build, without its source files. It has no native command.
+/// Loads the [`glomers_programs::image`] of an earlier build, without its source files. It has no native command.
 pub fn restore(image: Vec<u8>, model: ProcessModel) -> Result<Program> {
     let native = Native::placeholder();
     let program = if wasmparser::Parser::is_core_wasm(&image) {
@@ -170,7 +166,7 @@ fn build_or_reuse(
 
 fn load(Module { wasm, native, notes }: Module) -> Result<Program> {
     let executable = Executable::command(&Cache::for_user(), &wasm)?;
-    Ok(Program { executable, hash: blake3::hash(&wasm).to_string(), image: wasm.into(), native, notes })
+    Ok(Program { executable, hash: blake3::hash(&wasm).to_string(), native, notes })
 }
 
 /// Checks the tools that are needed to build programs in `language`, and returns the first that is not

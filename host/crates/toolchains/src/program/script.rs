@@ -148,14 +148,7 @@ pub(super) fn native(name: &str, arguments: &[&str]) -> Native {
 /// hash depends only on `source`.
 pub(super) fn program(interpreter: &[u8], source: &str, native: Native) -> Result<Program> {
     let executable = Executable::script(&Cache::for_user(), interpreter, source)?;
-    let image = source.as_bytes();
-    Ok(Program {
-        executable,
-        hash: blake3::hash(image).to_string(),
-        image: image.into(),
-        native,
-        notes: Vec::new(),
-    })
+    Ok(Program { executable, hash: blake3::hash(source.as_bytes()).to_string(), native, notes: Vec::new() })
 }
 
 /// Returns the files with this extension from `shim`, a directory that is embedded in the host's binary. Each
