@@ -72,16 +72,15 @@ impl Faults {
         self.upgrade.as_deref()
     }
 
-    /// The names of the plugins that nodes swap or upgrade to.
-    #[doc(hidden)]
-    pub fn plugins_mut(&mut self) -> impl Iterator<Item = &mut String> {
-        self.successor.iter_mut().chain(&mut self.upgrade)
-    }
-
     /// Whether upgraded nodes may restart with their first plugin.
     pub fn has_rollback(&self) -> bool {
         self.has_rollback
     }
+}
+
+/// The names of the plugins that nodes swap or upgrade to.
+pub fn plugins_mut(faults: &mut Faults) -> impl Iterator<Item = &mut String> {
+    faults.successor.iter_mut().chain(&mut faults.upgrade)
 }
 
 impl FromIterator<Fault> for Faults {
