@@ -259,10 +259,11 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
     Ok(if summary.has_passed() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
-/// Stores the failing run that grading shows, and returns the lines with the next step.
+/// Stores the failing run that grading shows, and returns the line with the next command.
 fn store_failure(summary: &Summary) -> Option<String> {
-    let test = summary.failed_test()?;
-    let stored = host_test::output::store_again(&host_test::Arguments::from(&test));
+    // Grading stops a flood of messages early, but a repeated run would not, so only an invalid run is stored.
+    let (test, _) = summary.shown_test().filter(|(_, is_invalid)| *is_invalid)?;
+    let stored = host_test::output::store_again(&test.into());
     stored.inspect_err(|error| note(format_args!("the failing run was not stored: {error:#}"))).ok()?
 }
 

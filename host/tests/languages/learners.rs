@@ -80,7 +80,6 @@ fn a_flood_misses_the_target_if_it_ends_and_has_no_verdict_otherwise() {
             call(peer, { type: 'broadcast', message }).then(() => acknowledged.add(peer + '/' + message)); }";
         let finite = grade("3d", &BROADCAST.replace("FORWARD", forward), 1);
         assert!(finite.contains("| missed") && !finite.contains("endless"), "{finite}");
-        assert!(finite.contains("  help: ") && finite.contains("next: host report store/"), "{finite}");
         let forward = "for (const peer of neighbours) send(peer, { type: 'broadcast', message });";
         assert!(grade("3d", &BROADCAST.replace("FORWARD", forward), 1).contains("endless loop"));
     });

@@ -302,7 +302,7 @@ impl Row {
     }
 
     /// The test arguments of a run, with the challenge's targets if the run's series measures them.
-    pub(crate) fn test_of(&self, run: &Run) -> Invocation {
+    fn test_of(&self, run: &Run) -> Invocation {
         let mut test = run.test.clone();
         if run.series.has_targets {
             test.targets = self.of.targets.to_vec();

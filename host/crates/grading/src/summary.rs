@@ -95,12 +95,6 @@ impl Summary {
         Some((test, row.verdict == Grade::Invalid))
     }
 
-    /// The test of the first row that ran and does not pass, with the targets that it must meet.
-    pub fn failed_test(&self) -> Option<Invocation> {
-        let mut failed = self.rows.iter().filter(|row| row.verdict != Grade::Pass);
-        failed.find_map(|row| Some(row.test_of(row.shown.as_ref()?)))
-    }
-
     /// Pins each challenge that has a solution.
     pub fn save(&self, file: &Path) -> Result<()> {
         ensure!(!self.selection.is_bundled, "there is no solution of yours to save");

@@ -169,8 +169,7 @@ pub(in crate::cli) fn store_and_print(
     Ok(())
 }
 
-/// Repeats a simulated run that has failed elsewhere, and stores it. Returns the line with the next command,
-/// after the remedy for any missed targets.
+/// Repeats a simulated run that has failed elsewhere, and stores it. Returns the line with the next command.
 pub(in crate::cli) fn store_again(arguments: &Arguments) -> Result<Option<String>> {
     if arguments.is_real_time() {
         return Ok(None);
@@ -178,19 +177,14 @@ pub(in crate::cli) fn store_again(arguments: &Arguments) -> Result<Option<String
     let plan = arguments.plan(Goal::Test)?;
     let (trial, test) = (&plan.trial, &plan.trial.test);
     plan.keeping.prepare()?;
-    let (kept, help, can_shrink) = with_spinner("storing the failing run", || {
+    let (kept, command) = with_spinner("storing the failing run", || {
         let mut run = Campaign::new(&plan).run(test, &mut |_| {});
         let can_shrink = what_is_wrong(&run.outcome).is_some_and(|problem| why_large(&problem).is_none());
-        let results = &run.outcome.results;
-        let missed = if run.verdict == Verdict::Missed { plan.criteria.missed(results) } else { Vec::new() };
-        let (help, measured) =
-            (misses::help(&missed, test, results), targets::measure(&plan.criteria.targets, results));
         trial.look_inside(test, &mut run.outcome);
-        let kept = run.store(&plan.keeping, test, test.seed, arguments.replay(test.seed), &measured);
-        (kept, help, can_shrink)
+        let kept = run.store(&plan.keeping, test, test.seed, arguments.replay(test.seed), &[]);
+        (kept, if can_shrink { "shrink" } else { "debug" })
     });
-    let folder = kept?.folder;
-    Ok(Some(help + &if can_shrink { next_step("shrink", &folder) } else { report_step(&folder) }))
+    Ok(Some(next_step(command, &kept?.folder)))
 }
 
 /// Adds the key `schedule` to the start of a JSON object.
