@@ -342,7 +342,11 @@ fn a_cause_and_its_remedy_fit_the_mistake() {
                 Some(&*broadcast("seen.push('' + message)")),
                 ["as the string", "help: return each value"],
             ),
-            ("3a", Some(&broadcast("seen = [message]")), ["appears in no read", "never remove or replace"]),
+            (
+                "3a",
+                Some(&broadcast("if (message % 2) seen.push(message)")),
+                ["appears in no read", "never remove or replace"],
+            ),
             ("3b", Some(&one_hop), ["cause: no node forwarded", "help: forward each new value"]),
             ("4", Some(&counter(&to_all("1"))), ["too low", "help: add each request's `delta`"]),
             ("4", Some(&counter(&to_all("2 * delta"))), ["too high", "help: apply each addition once"]),
