@@ -22,12 +22,11 @@ pub struct Executable {
     model: ProcessModel,
     /// A hash of the command, or of the script and its interpreter.
     code_hash: blake3::Hash,
-    image: Arc<[u8]>,
 }
 
 #[derive(Clone)]
 enum Format {
-    Command(Arc<Tiers<Command>>),
+    Command { tiers: Arc<Tiers<Command>>, wasm: Arc<[u8]> },
     Script { interpreter: Arc<Tiers<Interpreter>>, source: Arc<str> },
 }
 
@@ -43,8 +42,8 @@ pub(super) enum Launcher {
 impl Executable {
     /// Compiles a WASI preview 1 command, or takes it from the cache. The error says why the file cannot be run.
     pub fn command(cache: &Cache, wasm: &[u8]) -> Result<Executable> {
-        Command::load(cache, wasm)
-            .map(|tiers| Executable::new(Format::Command(Arc::new(tiers)), blake3::hash(wasm), wasm))
+        let tiers = Arc::new(Command::load(cache, wasm)?);
+        Ok(Executable::new(Format::Command { tiers, wasm: wasm.into() }, blake3::hash(wasm)))
     }
 
     /// Compiles an interpreter, or takes it from the cache. It is a component of [`SCRIPT_WORLD`](super::SCRIPT_WORLD), and each
@@ -52,15 +51,11 @@ impl Executable {
     pub fn script(cache: &Cache, interpreter: &[u8], source: &str) -> Result<Executable> {
         let code_hash = blake3::keyed_hash(blake3::hash(source.as_bytes()).as_bytes(), interpreter);
         let interpreter = Interpreter::load(cache, interpreter)?;
-        Ok(Executable::new(
-            Format::Script { interpreter, source: source.into() },
-            code_hash,
-            source.as_bytes(),
-        ))
+        Ok(Executable::new(Format::Script { interpreter, source: source.into() }, code_hash))
     }
 
-    fn new(format: Format, code_hash: blake3::Hash, image: &[u8]) -> Executable {
-        Executable { format, model: ProcessModel::V1, code_hash, image: image.into() }
+    fn new(format: Format, code_hash: blake3::Hash) -> Executable {
+        Executable { format, model: ProcessModel::V1, code_hash }
     }
 
     /// Selects the model of its processes. The default is the first one, which embedders of earlier releases rely on.
@@ -78,7 +73,7 @@ impl Executable {
     /// Whether the program runs with a shared memory, because it starts threads.
     pub fn has_shared_memory(&self) -> bool {
         match &self.format {
-            Format::Command(tiers) => tiers.current().has_threads(),
+            Format::Command { tiers, .. } => tiers.current().has_threads(),
             Format::Script { .. } => false,
         }
     }
@@ -86,7 +81,7 @@ impl Executable {
     /// Whether the program contains code that opens sockets.
     #[doc(hidden)]
     pub fn has_sockets(&self) -> bool {
-        matches!(&self.format, Format::Command(tiers) if tiers.current().has_sockets())
+        matches!(&self.format, Format::Command { tiers, .. } if tiers.current().has_sockets())
     }
 
     /// Announces about how many events the next processes will handle. If that justifies faster code, it is compiled now.
@@ -115,14 +110,14 @@ impl Executable {
 
     pub(super) fn require_optimized(&self) {
         match &self.format {
-            Format::Command(tiers) => tiers.require_optimized(),
+            Format::Command { tiers, .. } => tiers.require_optimized(),
             Format::Script { interpreter, .. } => interpreter.require_optimized(),
         }
     }
 
     pub(super) fn launcher(&self) -> Launcher {
         match &self.format {
-            Format::Command(tiers) => Launcher::Command(tiers.current().launcher()),
+            Format::Command { tiers, .. } => Launcher::Command(tiers.current().launcher()),
             Format::Script { interpreter, source } => Launcher::Script(Script {
                 interpreter: interpreter.current().clone(),
                 source: source.clone(),
@@ -138,13 +133,16 @@ pub fn code_hash(executable: &Executable) -> blake3::Hash {
 
 /// The bytes that an executable was made from: a WASI command, or the source text that its interpreter gets.
 pub fn image(executable: &Executable) -> Arc<[u8]> {
-    executable.image.clone()
+    match &executable.format {
+        Format::Command { wasm, .. } => wasm.clone(),
+        Format::Script { source, .. } => source.clone().into(),
+    }
 }
 
 /// The optimization of an executable whose new processes still run baseline code.
 pub fn pending_upgrade(executable: &Executable) -> Option<&Upgrade> {
     match &executable.format {
-        Format::Command(tiers) => tiers.pending_upgrade(),
+        Format::Command { tiers, .. } => tiers.pending_upgrade(),
         Format::Script { interpreter, .. } => interpreter.pending_upgrade(),
     }
 }

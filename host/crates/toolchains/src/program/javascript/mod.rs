@@ -18,6 +18,7 @@ use self::runtime::Runtime;
 use super::script::{self, Language};
 use super::{Program, directory_of, enclosing, shown};
 use crate::js::{COMPONENTIZE, ESBUILD, ESBUILD_RISK, engine};
+use crate::tool::Found;
 use crate::vendored_sdk;
 
 pub(super) const LANGUAGE: Language = Language {
@@ -60,7 +61,10 @@ const COMPONENT_FLAGS: &[&str] =
     &["--wit=script.wit", "--world=script", "--js=shim.js", "--output=interpreter.wasm"];
 
 pub(super) fn interpreter(model: ProcessModel) -> Result<Vec<u8>> {
-    let (esbuild, componentize) = (LANGUAGE.require(&ESBUILD)?, LANGUAGE.require(&COMPONENTIZE)?);
+    interpreter_with(&LANGUAGE.require(&ESBUILD)?, &LANGUAGE.require(&COMPONENTIZE)?, model)
+}
+
+fn interpreter_with(esbuild: &Found, componentize: &Found, model: ProcessModel) -> Result<Vec<u8>> {
     // A program can read the names of the emulated Node.js classes, so esbuild must keep those names.
     let (shim, naming): (_, &[&str]) = if properties(model).has_revised_javascript_shim {
         (&SHIM, &["--keep-names"])
@@ -80,12 +84,11 @@ pub(super) fn interpreter(model: ProcessModel) -> Result<Vec<u8>> {
         };
         (Path::new("sdk").join(file.path), text)
     }));
-    let commands =
-        [(&esbuild, &[SHIM_FLAGS, LOWERING, naming].concat()[..]), (&componentize, COMPONENT_FLAGS)];
+    let commands = [(esbuild, &[SHIM_FLAGS, LOWERING, naming].concat()[..]), (componentize, COMPONENT_FLAGS)];
     // The interpreter's cache key is computed from `inputs`. Add the revision of the host's QuickJS patch, so
     // that changing the patch forces a rebuild.
     inputs.push(("engine-revision".into(), engine::REVISION.to_owned()));
-    LANGUAGE.interpreter(&inputs, &commands, |work| Ok(vec![engine::flag(&componentize, work)?]))
+    LANGUAGE.interpreter(&inputs, &commands, |work| Ok(vec![engine::flag(componentize, work)?]))
 }
 
 pub(super) fn build(source: &Path, model: ProcessModel) -> Result<Program> {
@@ -97,7 +100,7 @@ pub(super) fn build(source: &Path, model: ProcessModel) -> Result<Program> {
     }
     let (esbuild, componentize) = (LANGUAGE.require(&ESBUILD)?, LANGUAGE.require(&COMPONENTIZE)?);
     let bundle = bundle::make(&esbuild, source, &entry, model).map_err(|error| explain(error, &entry))?;
-    let interpreter = interpreter(model)?;
+    let interpreter = interpreter_with(&esbuild, &componentize, model)?;
     let is_typescript =
         entry.extension().is_some_and(|extension| extension.to_string_lossy().ends_with("ts"));
     let file = entry.to_string_lossy();

@@ -79,7 +79,12 @@ impl<'a> Installer<'a> {
         let mut attempts = Vec::new();
         let needs_package = missing.needed.iter().any(|it| !it.contains('.'));
         for (index, entry) in self.requirements.entries.iter().enumerate() {
-            let to_any = distance(entry, &missing.all);
+            let contents = match &entry.origin {
+                Origin::Directory(path) => modules_below(path, 2),
+                _ => BTreeSet::new(),
+            };
+            let distance = |modules| distance(&entry.name, &contents, modules);
+            let to_any = distance(&missing.all);
             match entry.origin {
                 Origin::Directory(_) => attempts.push((Step::Link, to_any, index)),
                 Origin::Source => {}
@@ -89,8 +94,8 @@ impl<'a> Installer<'a> {
             }
             // The build of a directory that is in use installs its dependencies.
             let is_in_use = self.linked.contains_key(&index) && !missing.needed.is_empty();
-            let to_needed = distance(entry, &missing.needed).min(if is_in_use { SIMILAR } else { UNLIKE });
-            let to_possible = Some(distance(entry, &missing.possible)).filter(|it| *it < SIMILAR);
+            let to_needed = distance(&missing.needed).min(if is_in_use { SIMILAR } else { UNLIKE });
+            let to_possible = Some(distance(&missing.possible)).filter(|it| *it < SIMILAR);
             // A package can create its submodules at run time, so they justify no build of an unrelated entry.
             let to_needed = Some(to_needed).filter(|it| needs_package || *it < UNLIKE);
             attempts
@@ -216,15 +221,11 @@ const MODULE_DEPTH: usize = 5;
 const SIMILAR: u8 = 2;
 const UNLIKE: u8 = 3;
 
-/// How much a requirement differs from the closest of these modules: 0 if it has the module's name, 1 if it is a
-/// directory that contains the module's package, and 2 if the names overlap.
-fn distance(Requirement { name, origin, .. }: &Requirement, modules: &BTreeSet<String>) -> u8 {
-    let contents = match origin {
-        Origin::Directory(path) if !modules.is_empty() => modules_below(path, 2),
-        _ => BTreeSet::new(),
-    };
+/// How much a requirement differs from the closest of these modules: 0 if it has the module's name, 1 if its
+/// `contents` include the module's package, and 2 if the names overlap.
+fn distance(name: &str, contents: &BTreeSet<String>, modules: &BTreeSet<String>) -> u8 {
     let to_module = |module: &String| match module.split('.').next().unwrap_or_default() {
-        _ if normalized(module) == *name => 0,
+        _ if normalized(module) == name => 0,
         package if contents.iter().any(|it| it.rsplit('.').next() == Some(package)) => 1,
         package if package.len() > 2 && name.contains(&normalized(package)) => SIMILAR,
         _ => UNLIKE,

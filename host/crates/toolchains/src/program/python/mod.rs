@@ -76,7 +76,7 @@ pub(super) fn build(source: &Path) -> Result<Program> {
     inputs.record(source);
     let source = json!({ "entry": entry, "package": package, "files": files, "unbuffered": is_unbuffered })
         .to_string();
-    let program = script::program(&interpreter()?, &source, native)?;
+    let program = script::program(&interpreter_with(&tool)?, &source, native)?;
     Ok(Program { notes, ..program })
 }
 
@@ -86,8 +86,11 @@ pub(super) fn is_image(source: &str) -> bool {
 }
 
 pub(super) fn interpreter() -> Result<Vec<u8>> {
-    let tool = LANGUAGE.require(&COMPONENTIZE)?;
-    LANGUAGE.interpreter(&interpreter_files()?, &[(&tool, ARGUMENTS)], |_| Ok(Vec::new()))
+    interpreter_with(&LANGUAGE.require(&COMPONENTIZE)?)
+}
+
+fn interpreter_with(tool: &Found) -> Result<Vec<u8>> {
+    LANGUAGE.interpreter(&interpreter_files()?, &[(tool, ARGUMENTS)], |_| Ok(Vec::new()))
 }
 
 /// The files that the interpreter is built from.
