@@ -261,10 +261,8 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
 
 /// Stores the failing run that grading shows, and returns the line with the next command.
 fn store_failure(summary: &Summary) -> Option<String> {
-    // Grading stops a flood of messages early, but a repeated run would not, so only an invalid run is stored.
-    let (test, _) = summary.shown_test().filter(|(_, is_invalid)| *is_invalid)?;
-    let stored = host_test::output::store_again(&test.into());
-    stored.inspect_err(|error| note(format_args!("the failing run was not stored: {error:#}"))).ok()?
+    let stored = host_test::output::store_graded(&summary.first_failure()?);
+    stored.inspect_err(|error| note(format_args!("the failing run was not stored: {error:#}"))).ok()
 }
 
 fn grade(arguments: &Arguments) -> Result<Summary> {

@@ -226,5 +226,10 @@ fn a_native_node_fails_a_challenge_for_a_debug_line() {
     let place = tempfile::tempdir().unwrap();
     let output = host(place.path(), &["challenges", "1", "--json", "--bin", "/bin/sh", "--", "-c", script]);
     let replay = assert_invalid(&String::from_utf8_lossy(&output.stdout), "at byte 0: replied");
+    // A real-time run cannot be repeated, so grading must store the run itself.
+    let stored = std::fs::read_to_string(place.path().join("store/latest/results.json")).unwrap();
+    assert!(stored.contains("at byte 0: replied"), "{stored}");
+    let checked = host(place.path(), &["check", "store/latest"]);
+    assert_eq!(checked.status.code(), Some(1), "{checked:?}");
     assert_replays(place.path(), &replay, "at byte 0: replied");
 }

@@ -15,7 +15,7 @@ use glomers_simulator::random::Seed;
 
 use crate::Frontend;
 
-/// The default store directory of `host test`. A `Request` requires one, although grading stores no runs.
+/// The default store directory of `host test`. A `Request` requires one, although this crate stores no runs.
 const STORE: &str = "store";
 
 /// The `host test` arguments for one test of a solution. All other options have that command's defaults.

@@ -8,6 +8,7 @@
 mod assignment;
 mod cache;
 mod discovery;
+mod failed_run;
 mod frontend;
 mod grader;
 mod invocation;
@@ -28,6 +29,7 @@ mod summary;
 mod toml_update;
 
 pub use self::discovery::{foreign_extensions, plugins_below};
+pub use self::failed_run::FailedRun;
 pub use self::frontend::Frontend;
 pub use self::invocation::{Code, Invocation};
 pub use self::pipeline::Pipeline;

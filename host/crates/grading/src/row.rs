@@ -10,14 +10,14 @@ use glomers_campaign::verdict::{Verdict, is_limitation};
 use glomers_checker::checker::Anomaly;
 use glomers_checker::checker::verdict::Finding;
 use glomers_protocol::HOST;
-use glomers_report::findings;
+use glomers_report::{diagnosis, findings};
 use glomers_simulator::random::Seed;
 use glomers_simulator::results::Results;
 use serde::{Deserialize, Serialize};
 
 use super::assignment::Obstacle;
 use super::list::Challenge;
-use super::run::Run;
+use super::run::{Miss, Run};
 use super::solution::Solution;
 use crate::{Frontend, Invocation};
 
@@ -77,6 +77,9 @@ pub struct Row {
     /// Indented lines that support the reason.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub evidence: Vec<String>,
+    /// The line with a remedy. It is empty if none is known.
+    #[serde(skip)]
+    pub help: String,
     /// Suspicious behaviour that does not fail the challenge.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     warnings: Vec<String>,
@@ -161,6 +164,7 @@ impl Row {
             figures: Vec::new(),
             reason: None,
             evidence: Vec::new(),
+            help: String::new(),
             warnings: Vec::new(),
             replay: String::new(),
             wall_seconds: 0.0,
@@ -288,21 +292,20 @@ impl Row {
 
     /// Takes the reason and the replay command from a run that has this row's verdict.
     fn showing(mut self, run: &Arc<Run>, frontend: &dyn Frontend) -> Row {
-        (self.reason, self.evidence) = match (self.verdict, run.misses.get(self.challenge)) {
-            (Grade::Pass, _) => (None, Vec::new()),
-            (Grade::Missed, Some(lines)) => {
-                (lines.first().cloned(), indented(lines.iter().skip(1).map(String::as_str)))
+        let failure = |reason| (Some(reason), run.evidence.clone(), diagnosis::help(&run.results));
+        (self.reason, self.evidence, self.help) = match (self.verdict, run.misses.get(self.challenge)) {
+            (Grade::Pass, _) => Default::default(),
+            (Grade::Missed, Some(Miss { lines, help })) => {
+                (lines.first().cloned(), indented(lines.iter().skip(1).map(String::as_str)), help.clone())
             }
-            (Grade::Invalid, _) if let Some(aborted) = &run.results.aborted => {
-                (Some(aborted.reason()), run.evidence.clone())
-            }
-            _ => (Some(run.results.reason()), run.evidence.clone()),
+            (Grade::Invalid, _) if let Some(aborted) = &run.results.aborted => failure(aborted.reason()),
+            _ => failure(run.results.reason()),
         };
         Row { replay: frontend.replay_command(&self.test_of(run)), shown: Some(run.clone()), ..self }
     }
 
     /// The test arguments of a run, with the challenge's targets if the run's series measures them.
-    fn test_of(&self, run: &Run) -> Invocation {
+    pub(crate) fn test_of(&self, run: &Run) -> Invocation {
         let mut test = run.test.clone();
         if run.series.has_targets {
             test.targets = self.of.targets.to_vec();
@@ -357,7 +360,8 @@ impl Row {
             Some(run) => format!("failed{}", run.series.circumstances),
             None => "was not run".to_owned(),
         };
-        let mut text = match earlier.iter().find(|other| self.has_cause_of(other)) {
+        let twin = earlier.iter().find(|other| self.has_cause_of(other));
+        let mut text = match twin {
             // Challenges that share a run have different targets, so the reason is still printed.
             Some(other) if self.verdict == Grade::Missed => findings::line(
                 "",
@@ -371,6 +375,9 @@ impl Row {
         };
         if self.verdict == Grade::Missed {
             text.extend(self.warnings.iter().map(|warning| findings::line("  ", warning)));
+        }
+        if twin.is_none_or(|other| other.help != self.help) {
+            text += &self.help;
         }
         text.extend(self.shown.as_ref().map(|_| format!("  replay: {}", self.replay)));
         let is_offered = |other: &Row| other.solution == self.solution && other.confirmation().is_some();

@@ -1,6 +1,7 @@
 //! Runs one test of a challenge, and keeps its results and the explanations that need its history.
 
 use std::collections::{BTreeMap, HashMap};
+use std::sync::Mutex;
 
 use glomers_campaign::targets::{self, Figure, Target};
 use glomers_campaign::trial::Outcome;
@@ -26,11 +27,22 @@ const STALLED_SHARE: f64 = 10.0;
 /// The number of events within which the messages of a few operations must end.
 const PATIENCE_EVENTS: u64 = 300_000;
 
+/// A tenth of a second.
+const TENTH_NS: u64 = 100_000_000;
+
 /// The duration of a minimal load. At the rate of 3d, it has about five broadcasts.
 const FEW_OPERATIONS_NS: u64 = 100_000_000;
 
 /// A lower bound on a client's round trip through Maelstrom's pipes.
 const REAL_ROUND_TRIP_NS: u64 = 20_000;
+
+/// The targets of one challenge that a run has missed.
+pub(super) struct Miss {
+    /// The missed targets, and then the evidence.
+    pub lines: Vec<String>,
+    /// The line with a remedy.
+    pub help: String,
+}
 
 /// A finished run.
 pub(super) struct Run {
@@ -50,7 +62,11 @@ pub(super) struct Run {
     /// Why the run was slow, if the nodes poll.
     pub polling: Option<String>,
     /// The explanation of each challenge's missed targets, by challenge ID.
-    pub misses: BTreeMap<&'static str, Vec<String>>,
+    pub misses: BTreeMap<&'static str, Miss>,
+    /// Whether the run was stopped at its message budget.
+    pub is_over_budget: bool,
+    /// The record of a real-time run that has failed or missed a target, because such a run cannot be repeated.
+    pub record: Mutex<Option<glomers_simulator::Run>>,
     /// Whether the cluster had several nodes that ran without failing, but never tried to contact each other
     /// or a service. That suggests a single-node solution.
     pub is_solitary: bool,
@@ -72,16 +88,16 @@ impl Run {
         challenges: &[&Challenge],
         progress: &mut dyn FnMut(Progress),
     ) -> Run {
-        let (mut outcome, mut is_cut_short) = run_within_budget(plan, test, challenges, progress);
+        let (mut outcome, mut is_over_budget) = run_within_budget(plan, test, challenges, progress);
         let mut arguments = arguments.clone();
         let has_budget = challenges.iter().flat_map(|challenge| challenge.targets).any(is_cost);
         if has_budget && is_storm(&outcome) && has_finite_traffic(plan, test) {
             let mut patient = test.clone();
             patient.variation.message_loops = Some(MessageLoops::Allow);
-            let (again, is_over_budget) = run_within_budget(plan, &patient, challenges, progress);
+            let (again, is_over) = run_within_budget(plan, &patient, challenges, progress);
             if !is_storm(&again) {
-                (outcome, is_cut_short, arguments.spec.message_loops) =
-                    (again, is_over_budget, Some(MessageLoops::Allow));
+                (outcome, is_over_budget, arguments.spec.message_loops) =
+                    (again, is_over, Some(MessageLoops::Allow));
             }
         }
         if let Some(strict) = with_unspread_values(test, &outcome) {
@@ -92,7 +108,12 @@ impl Run {
         if breaks_protocol {
             arguments.spec.protocol_violations = Some(ProtocolViolations::Fail);
         }
-        let is_cut_short = is_cut_short && !breaks_protocol;
+        let is_cut_short = is_over_budget && !breaks_protocol;
+        let load_ns = run.ended_ns.saturating_sub(run.load_began_ns);
+        if is_over_budget {
+            // A replay has no budget, and a whole run of a flood can take hours.
+            arguments.spec.time_limit = arguments.spec.time_limit.min((load_ns / TENTH_NS + 1) as f64 / 10.0);
+        }
         let has_instant_duplicates =
             plan.trial.subject.is_deterministic() && has_only_instant_duplicates(&outcome);
         let has_early_crash = failed_start::has_early_crash(run);
@@ -108,13 +129,16 @@ impl Run {
             let targets: Vec<_> =
                 challenge.targets.iter().filter(|target| !is_cut_short || is_cost(target)).copied().collect();
             let mut lines = targets::explain(&targets, test, &outcome);
-            let time = seconds(run.ended_ns.saturating_sub(run.load_began_ns));
+            let time = seconds(load_ns);
             lines.extend(is_cut_short.then(|| {
                 format!("the run was stopped at {time}, because it had sent more than a whole run may")
             }));
-            (challenge.id, lines)
+            (challenge.id, Miss { lines, help: targets::help(&targets, test, results) })
         };
         let misses = challenges.iter().filter(|_| verdict <= Grade::Missed).map(explain);
+        let misses = BTreeMap::from_iter(misses.filter(|(_, miss)| !miss.lines.is_empty()));
+        let keeps_record =
+            !plan.trial.subject.is_deterministic() && (verdict != Grade::Pass || !misses.is_empty());
         let is_solitary = test.options.nodes.len() > 1
             && results.net.servers.msg_count == 0
             && results.aborted.is_none()
@@ -130,13 +154,15 @@ impl Run {
             test: arguments,
             verdict,
             evidence: if verdict > Grade::Missed { evidence(&outcome) } else { Vec::new() },
-            misses: misses.filter(|(_, lines)| !lines.is_empty()).collect(),
+            misses,
+            is_over_budget,
             is_solitary,
             has_unresponsive_node: unresponsive_node(run).is_some(),
             has_failed_start: failed_start::is_own_fault(test, run, plan.trial.subject.is_deterministic()),
             has_instant_duplicates,
             wall_seconds: outcome.wall.as_secs_f64(),
             results: outcome.results,
+            record: Mutex::new(keeps_record.then_some(outcome.run)),
         }
     }
 
@@ -331,8 +357,5 @@ fn evidence(Outcome { run, results, .. }: &Outcome) -> Vec<String> {
     // The report of a crash already quotes the node's log.
     let logged = log::complaint(&run.logs).filter(|_| run.crashes.is_empty() && run.aborted.is_none());
     let logged = logged.map(|logged| findings::line("  ", &logged)).unwrap_or_default();
-    (text + &findings::leads(results) + &logged + &diagnosis::help(results))
-        .lines()
-        .map(str::to_owned)
-        .collect()
+    (text + &findings::leads(results) + &logged).lines().map(str::to_owned).collect()
 }

@@ -10,7 +10,7 @@ use super::assignment::Claim;
 use super::pins::{self, Pinned};
 use super::row::{self, Grade, Row};
 use super::selection::Selection;
-use crate::Invocation;
+use crate::{FailedRun, Invocation};
 
 /// The results of grading all selected solutions.
 pub struct Summary {
@@ -93,6 +93,14 @@ impl Summary {
         let ran = || self.rows.iter().filter_map(|row| Some((row, row.shown_test()?)));
         let (row, test) = ran().find(|(row, _)| row.verdict != Grade::Pass).or_else(|| ran().next())?;
         Some((test, row.verdict == Grade::Invalid))
+    }
+
+    /// The run of the first row that ran and does not pass. `None` if that run was stopped at its message budget,
+    /// because its checkers would take the values that were still in flight for lost.
+    pub fn first_failure(&self) -> Option<FailedRun> {
+        let mut failed = self.rows.iter().filter(|row| row.verdict != Grade::Pass);
+        let (row, run) = failed.find_map(|row| Some((row, row.shown.clone()?)))?;
+        (!run.is_over_budget).then(|| FailedRun { test: row.test_of(&run), run })
     }
 
     /// Pins each challenge that has a solution.

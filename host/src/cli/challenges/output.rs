@@ -35,12 +35,11 @@ pub(in crate::cli) fn print_remarks(
 
 /// Makes a failure the command's answer. Its remedy and one command survive if the evidence is cut.
 fn mark_failure(row: &Row, next: Option<&str>, total: &str) {
-    let (help, evidence): (Vec<_>, Vec<_>) =
-        row.evidence.iter().map(|line| format!("{line}\n")).partition(|line| line.starts_with("  help: "));
+    let evidence = String::from_iter(row.evidence.iter().map(|line| format!("{line}\n")));
     let replay = if row.has_run() { format!("  replay: {}\n", row.replay) } else { String::new() };
     let (reason, grade) = (row.reason.as_deref().unwrap_or_default(), label(row.verdict).0);
-    let finding = format!("challenge {} ({grade}): {reason}\n{}", row.challenge, evidence.concat());
-    mark_answer(&finding, &format!("{}{}{total}", help.concat(), next.unwrap_or(&replay)));
+    let finding = format!("challenge {} ({grade}): {reason}\n{evidence}", row.challenge);
+    mark_answer(&finding, &format!("{}{}{total}", row.help, next.unwrap_or(&replay)));
 }
 
 /// Prints only the table.
@@ -85,6 +84,7 @@ fn case(row: &Row, has_other_solutions: bool) -> Case {
         .evidence
         .iter()
         .cloned()
+        .chain(row.help.lines().map(str::to_owned))
         .chain(row.figures.iter().map(|metric| metric.text.clone()))
         .chain(replay);
     let details = lines.collect::<Vec<_>>().join("\n");

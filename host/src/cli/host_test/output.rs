@@ -8,10 +8,11 @@ use anyhow::Result;
 use glomers_campaign::counterexample::{what_is_wrong, why_large};
 use glomers_campaign::swap_traffic::SwapTraffic;
 use glomers_campaign::targets::{self, Target};
-use glomers_campaign::trial::Kept;
+use glomers_campaign::trial::{Kept, Outcome};
 use glomers_campaign::verdict::{RunResult, Verdict};
 use glomers_campaign::{Campaign, Goal, Plan, confirmation, polling};
 use glomers_checker::checker::Valid;
+use glomers_grading::FailedRun;
 use glomers_protocol::printable;
 use glomers_report::findings::{self, counted};
 use glomers_report::recording::Recording;
@@ -41,7 +42,7 @@ pub(in crate::cli) fn store_and_print(
 ) -> Result<()> {
     let Plan { trial, criteria, keeping, .. } = plan;
     let (valid, aborted) = (outcome.results.valid, outcome.results.aborted.clone());
-    let can_shrink = what_is_wrong(&outcome).is_some_and(|problem| why_large(&problem).is_none());
+    let can_shrink = can_shrink(&outcome);
     let confirmation = confirmation::advice(plan, &outcome)
         .filter(|_| scenario.is_none() && (valid == Valid::False || aborted.is_some()))
         .map_or_else(String::new, |advice| format!("  {advice}\n"));
@@ -82,7 +83,7 @@ pub(in crate::cli) fn store_and_print(
         Valid::True => description.clone(),
     };
     let description = with_explanation(&description, &explanation);
-    let help = diagnosis::help(&outcome.results) + &misses::help(&missed, test, &outcome.results);
+    let help = diagnosis::help(&outcome.results) + &targets::help(&missed, test, &outcome.results);
     let print_verdict = || match &aborted {
         Some(aborted) => {
             let (headline, details) = (abort::headline(aborted), abort::details(aborted));
@@ -169,22 +170,26 @@ pub(in crate::cli) fn store_and_print(
     Ok(())
 }
 
-/// Repeats a simulated run that has failed elsewhere, and stores it. Returns the line with the next command.
-pub(in crate::cli) fn store_again(arguments: &Arguments) -> Result<Option<String>> {
-    if arguments.is_real_time() {
-        return Ok(None);
-    }
+/// Stores a run that has failed in grading. Returns the line with the next command.
+pub(in crate::cli) fn store_graded(failure: &FailedRun) -> Result<String> {
+    let arguments = Arguments::from(&failure.test);
     let plan = arguments.plan(Goal::Test)?;
-    let (trial, test) = (&plan.trial, &plan.trial.test);
+    let test = &plan.trial.test;
     plan.keeping.prepare()?;
-    let (kept, command) = with_spinner("storing the failing run", || {
-        let mut run = Campaign::new(&plan).run(test, &mut |_| {});
-        let can_shrink = what_is_wrong(&run.outcome).is_some_and(|problem| why_large(&problem).is_none());
-        trial.look_inside(test, &mut run.outcome);
-        let kept = run.store(&plan.keeping, test, test.seed, arguments.replay(test.seed), &[]);
-        (kept, if can_shrink { "shrink" } else { "debug" })
-    });
-    Ok(Some(next_step(command, &kept?.folder)))
+    with_spinner("storing the failing run", || {
+        let run = failure.result(&plan)?;
+        let is_shrinkable = run.outcome.results.valid == Valid::False
+            && !arguments.is_real_time()
+            && can_shrink(&run.outcome);
+        let measured = targets::measure(&plan.criteria.targets, &run.outcome.results);
+        let folder =
+            run.store(&plan.keeping, test, test.seed, arguments.replay(test.seed), &measured)?.folder;
+        Ok(if is_shrinkable { next_step("shrink", &folder) } else { report_step(&folder) })
+    })
+}
+
+pub(in crate::cli) fn can_shrink(outcome: &Outcome) -> bool {
+    what_is_wrong(outcome).is_some_and(|problem| why_large(&problem).is_none())
 }
 
 /// Adds the key `schedule` to the start of a JSON object.

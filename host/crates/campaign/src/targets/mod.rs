@@ -2,6 +2,7 @@
 
 mod evidence;
 mod figure;
+mod remedy;
 
 use std::fmt;
 use std::str::FromStr;
@@ -17,6 +18,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use crate::trial::Outcome;
 
 pub use self::figure::Figure;
+pub use self::remedy::help;
 
 /// A limit on a metric, written `msgs-per-op=20`.
 #[derive(Clone, Copy, Debug)]

@@ -1,0 +1,50 @@
+//! Chooses one remedy for the targets that a run has missed.
+
+use glomers_report::findings::line;
+use glomers_report::traffic::spreads_values;
+use glomers_simulator::Test;
+use glomers_simulator::results::Results;
+
+use super::{Figure, Target, in_force};
+
+/// The line with a remedy. It is empty if no missed target was measured.
+pub fn help(targets: &[Target], test: &Test, results: &Results) -> String {
+    let is_missed = |it: &&Target| it.is_missed(results) && it.figure.of(results).is_finite();
+    let missed = Vec::from_iter(in_force(targets).filter(is_missed).map(|it| it.figure));
+    remedy(&missed, spreads_values(test.workload.name())).map(|it| line("  help: ", it)).unwrap_or_default()
+}
+
+fn remedy(missed: &[Figure], spreads_values: bool) -> Option<&'static str> {
+    let spreads_slowly = missed.iter().any(|it| matches!(it, Figure::StableMedianMs | Figure::StableMaxMs));
+    Some(match (missed.contains(&Figure::MsgsPerOp), spreads_slowly) {
+        _ if missed.is_empty() => return None,
+        (true, true) => {
+            "send batches of new values along a shallow tree, which needs few messages and few hops"
+        }
+        (true, false) if spreads_values => {
+            "send several values in one message, and only to nodes that may lack them"
+        }
+        (true, false) => "combine the messages of several operations, or send them to fewer nodes",
+        (false, true) => "forward new values sooner, or over fewer hops",
+        (false, false) => "wait for fewer round trips before you reply",
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_remedy_is_that_of_the_missed_metrics() {
+        let (messages, delay) = (Figure::MsgsPerOp, Figure::StableMaxMs);
+        for (missed, spreads_values, words) in [
+            (&[messages][..], true, "several values in one message"),
+            (&[messages], false, "several operations"),
+            (&[delay], true, "fewer hops"),
+            (&[messages, delay], true, "shallow tree"),
+        ] {
+            assert!(remedy(missed, spreads_values).unwrap().contains(words), "{missed:?}");
+        }
+        assert_eq!(remedy(&[], true), None);
+    }
+}
