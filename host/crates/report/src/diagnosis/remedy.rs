@@ -94,7 +94,10 @@ fn of_kind(kind: Anomaly, reason: &str, causes: &[&str]) -> Option<&'static str>
         }
         Anomaly::LostElement
             if has("its own last read lacks")
-                || causes.is_empty() && reason.contains("appears in no read") =>
+                || causes.is_empty()
+                    && ["appears in no read", "was last seen in a read"]
+                        .iter()
+                        .any(|it| reason.contains(it)) =>
         {
             "store each value before you acknowledge it, and never remove or replace stored values"
         }

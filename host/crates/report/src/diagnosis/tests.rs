@@ -14,6 +14,24 @@ fn the_advice_of_a_cause_becomes_its_remedy() {
 }
 
 #[test]
+fn a_broken_rule_is_the_remedy_unless_a_cause_is_known() {
+    for (kind, reason, words) in [
+        (Anomaly::G1b, "", "all writes of a transaction"),
+        (Anomaly::G0, "", "order its writes"),
+        (Anomaly::G1a, "", "change nothing"),
+        (Anomaly::InconsistentOffsets, "", "its own offset"),
+        (Anomaly::LostWrite, "no poll returned it", "without gaps"),
+        (Anomaly::PollSkip, "", "without gaps"),
+        (Anomaly::NonmonotonicPoll, "", "order of their offsets"),
+        (Anomaly::WrongEcho, "", "`echo` field"),
+    ] {
+        assert!(remedy(kind, reason, &[]).unwrap().contains(words), "{kind:?}");
+        assert!(remedy(kind, reason, &["n0 never replied to the `txn`"]).unwrap().contains("every path"));
+    }
+    assert_eq!(remedy(Anomaly::LostWrite, "a queue lost it", &[]), None);
+}
+
+#[test]
 fn a_compile_error_is_to_be_corrected_at_its_place() {
     for (messages, place) in [
         ("error[E0425]: cannot find value `x`\n --> src/lib.rs:3:5", "at src/lib.rs:3,"),

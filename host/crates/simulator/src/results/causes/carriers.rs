@@ -13,7 +13,7 @@ use glomers_protocol::{excerpt, is_client, kind};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::scalars::{self, Field};
-use super::{MAX_TYPE, add_of, likewise};
+use super::{MAX_TYPE, add_of, elements_of, likewise, reads_with_nodes};
 use crate::Run;
 use crate::journal::{Happening, Journal, MessageId, Moment, describe_drop};
 
@@ -218,7 +218,7 @@ type Reads<'h> = FxHashMap<&'h str, Vec<&'h Op>>;
 
 fn reads_by_node(history: &History) -> Reads<'_> {
     let mut reads = Reads::default();
-    for (node, read) in history.oks("read").filter_map(|read| Some((history.node_of(read.process)?, read))) {
+    for (node, read) in reads_with_nodes(history) {
         reads.entry(node).or_default().push(read);
     }
     reads
@@ -228,10 +228,6 @@ fn reads_by_node(history: &History) -> Reads<'_> {
 fn last_reads<'h>(reads: &Reads<'h>) -> FxHashMap<&'h str, FxHashSet<&'h Value>> {
     let last = reads.iter().filter_map(|(node, reads)| Some((*node, elements_of(reads.last()?).collect())));
     last.collect()
-}
-
-fn elements_of(read: &Op) -> impl Iterator<Item = &Value> {
-    read.value.elements().into_iter().flatten()
 }
 
 /// Whether the receiver was read after a delivery, and never returned the element. A node that has restarted

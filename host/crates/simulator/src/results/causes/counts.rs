@@ -64,6 +64,13 @@ impl<'j> Counts<'j> {
         self.sums.first().is_some_and(|(low, _)| sum < *low)
     }
 
+    /// Whether some service holds a count, and each such service [lacks updates](Self::lacks_updates).
+    pub fn has_stored_too_little(&self) -> bool {
+        let counts = self.keys.keys().filter(|(service, name)| self.in_key(service, name).is_some());
+        let mut services = counts.map(|(service, _)| *service).peekable();
+        services.peek().is_some() && services.all(|service| self.lacks_updates(service))
+    }
+
     /// Whether the keys of a counter that uses `cas` account for its additions, in one key or in all together.
     /// A key that never gets a `cas` is taken for a barrier, whose value is arbitrary.
     pub fn has_all_additions(&self) -> bool {

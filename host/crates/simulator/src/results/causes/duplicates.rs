@@ -1,5 +1,7 @@
 //! Explains a duplicate ID or offset by who returned it: two nodes, or one node before and after a restart, or one node twice.
 
+use std::borrow::Cow;
+
 use glomers_checker::checker::Anomaly;
 use glomers_checker::checker::verdict::{Finding, seconds};
 use glomers_checker::history::{History, Op};
@@ -14,13 +16,10 @@ const SEQUENCE: usize = 3;
 
 /// Describes the first two uses of the ID in `finding`. `None` for any other finding.
 pub(super) fn explain(finding: &Finding, run: &Run) -> Option<String> {
-    let history = &run.history;
-    let [first, second, ..] = &finding.involved[..] else { return None };
     (finding.kind == Anomaly::DuplicateId).then_some(())?;
-    let (first, second) = (history.op(first.op_index)?, history.op(second.op_index)?);
-    let (node, other) = (history.node_of(first.process)?, history.node_of(second.process)?);
+    let [(node, first), (other, second)] = first_uses(finding, &run.history)?;
     if node != other {
-        return Some(of_two_nodes(node, other, history));
+        return Some(of_two_nodes(node, other, &run.history));
     }
     match restart_ns(node, &first, &second, run) {
         Some(time_ns) => {
@@ -32,11 +31,8 @@ pub(super) fn explain(finding: &Finding, run: &Run) -> Option<String> {
 
 /// Says which nodes gave one offset to two messages. `None` for any other finding, or if a poll is involved.
 pub(super) fn explain_offset(finding: &Finding, run: &Run) -> Option<String> {
-    let history = &run.history;
-    let [first, second, ..] = &finding.involved[..] else { return None };
-    let (first, second) = (history.op(first.op_index)?, history.op(second.op_index)?);
+    let [(node, first), (other, second)] = first_uses(finding, &run.history)?;
     (finding.kind == Anomaly::InconsistentOffsets && first.f == "send" && second.f == "send").then_some(())?;
-    let (node, other) = (history.node_of(first.process)?, history.node_of(second.process)?);
     Some(match restart_ns(node, &first, &second, run) {
         _ if node != other => format!("{node} and {other} each returned this offset for a `send`"),
         Some(time_ns) => {
@@ -44,6 +40,15 @@ pub(super) fn explain_offset(finding: &Finding, run: &Run) -> Option<String> {
         }
         None => format!("{node} returned this offset for two `send` requests"),
     })
+}
+
+/// The first two operations that a finding involves, each with its node.
+fn first_uses<'h>(finding: &Finding, history: &'h History) -> Option<[(&'h str, Cow<'h, Op>); 2]> {
+    let at = |place: usize| {
+        let op = history.op(finding.involved.get(place)?.op_index)?;
+        Some((history.node_of(op.process)?, op))
+    };
+    Some([at(0)?, at(1)?])
 }
 
 fn of_two_nodes(node: &str, other: &str, history: &History) -> String {

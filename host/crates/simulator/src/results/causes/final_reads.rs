@@ -9,12 +9,10 @@ use glomers_checker::history::{Op, Value};
 use glomers_protocol::is_client;
 
 use super::counts::Counts;
-use super::{add_of, could_always_reply, listed, scalars};
+use super::{
+    add_of, could_always_reply, elements_of, is_journal_complete, listed, reads_with_nodes, scalars,
+};
 use crate::Run;
-
-/// How many times larger than the difference between nodes a counter's error may be, if that difference is to
-/// explain it.
-const MAX_ERROR_PER_DIFFERENCE: i128 = 50;
 
 pub(super) fn explain<'j>(
     finding: &Finding,
@@ -22,10 +20,9 @@ pub(super) fn explain<'j>(
     run: &Run,
 ) -> Option<String> {
     let history = &run.history;
-    let reads = || history.oks("read").filter_map(|read| Some((history.node_of(read.process)?, read)));
-    let is_observed = run.observed().server.is_none() && !run.observed().has_unseen_calls;
+    let reads = || reads_with_nodes(history);
     match finding.kind {
-        _ if !is_observed || !could_always_reply(run) => None,
+        _ if !is_journal_complete(run) || !could_always_reply(run) => None,
         Anomaly::LostElement => of_element(&*add_of(finding, history)?, &reads().collect(), run),
         Anomaly::ImpossibleSum => {
             of_counter(&reads().filter(|(_, read)| read.is_final).collect(), counts, run)
@@ -37,8 +34,7 @@ pub(super) fn explain<'j>(
 /// Says where a value got lost: in its type, on the node that acknowledged it, or on its way to other nodes.
 fn of_element(add: &Op, last_reads: &BTreeMap<&str, &Op>, run: &Run) -> Option<String> {
     let (journal, origin, value) = (&run.journal, run.history.node_of(add.process)?, add.value.told());
-    let has =
-        |read: &Op, is_it: &dyn Fn(&Value) -> bool| read.value.elements().into_iter().flatten().any(is_it);
+    let has = |read: &Op, is_it: &dyn Fn(&Value) -> bool| elements_of(read).any(is_it);
     let own = last_reads.get(origin).filter(|read| read.is_final)?;
     let quoted = format!("\"{}\"", add.value);
     if has(own, &|it| it.to_string() == quoted) {
@@ -75,10 +71,8 @@ fn of_counter(final_reads: &BTreeMap<&str, &Op>, counts: &Counts<'_>, run: &Run)
     let values: Vec<i128> = values.collect::<Option<_>>()?;
     let (lowest, highest) = (*values.iter().min()?, *values.iter().max()?);
     let (low, high) = (counts.sums.first()?.0, counts.sums.last()?.1);
-    // Counts that add up to the total are each node's share. Otherwise, a small difference does not explain the error.
-    let are_shares = (low..=high).contains(&values.iter().sum());
-    let differ =
-        lowest != highest && (are_shares || (highest - lowest) * MAX_ERROR_PER_DIFFERENCE >= low - highest);
+    // If the store itself lacks additions, a difference between the nodes' reads does not explain the error.
+    let differ = lowest != highest && !counts.has_stored_too_little();
     Some(match () {
         _ if highest > high => format!("the count of {highest} is at least {} too high", highest - high),
         _ if differ => format!("the nodes end with different counts, from {lowest} to {highest}"),

@@ -8,7 +8,7 @@ use glomers_checker::checker::{Anomaly, Valid};
 use glomers_protocol::{excerpt, is_client};
 use glomers_services as services;
 
-use super::{MAX_TYPE, duplicates, node_faults};
+use super::{MAX_TYPE, duplicates, is_journal_complete, node_faults};
 use crate::Run;
 use crate::journal::Happening;
 use crate::liveness::{may_be_late, timed_out_final_reads};
@@ -106,8 +106,7 @@ fn silence(results: &Results, finding: &Finding, nodes: &[String], run: &Run) ->
     let is_silent = || {
         journal.messages().all(|message| is_client(journal.src(message)) || is_client(journal.dest(message)))
     };
-    let is_journal_complete = run.observed().server.is_none() && !run.observed().has_unseen_calls;
-    (nodes.len() > 1 && is_wrong_result && may_need_messages(finding, run) && is_journal_complete && is_silent())
+    (nodes.len() > 1 && is_wrong_result && may_need_messages(finding, run) && is_journal_complete(run) && is_silent())
         .then(|| "no node sent a message to another node or to a service, so each knows only what its own clients told it".to_owned())
 }
 

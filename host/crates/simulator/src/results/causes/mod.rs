@@ -21,7 +21,7 @@ use std::cell::LazyCell;
 
 use glomers_checker::checker::verdict::Finding;
 use glomers_checker::checker::{Anomaly, Valid};
-use glomers_checker::history::{History, Op};
+use glomers_checker::history::{History, Op, Value};
 
 use self::counts::Counts;
 use super::Results;
@@ -86,6 +86,20 @@ pub(super) fn explain(mut results: Results, nodes: &[String], run: &Run) -> Resu
 /// Whether no node crashed, and no fault other than a partition hit any node.
 fn could_always_reply(run: &Run) -> bool {
     run.crashes.is_empty() && node_faults(run).next().is_none()
+}
+
+/// Whether the journal has every message between the nodes and to services.
+fn is_journal_complete(run: &Run) -> bool {
+    run.observed().server.is_none() && !run.observed().has_unseen_calls
+}
+
+/// The successful reads, each with its node.
+fn reads_with_nodes(history: &History) -> impl Iterator<Item = (&str, &Op)> {
+    history.oks("read").filter_map(|read| Some((history.node_of(read.process)?, read)))
+}
+
+fn elements_of(read: &Op) -> impl Iterator<Item = &Value> {
+    read.value.elements().into_iter().flatten()
 }
 
 /// The faults that can stop a node from replying. A partition matters only through the messages that it

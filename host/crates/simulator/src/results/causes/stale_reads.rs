@@ -115,29 +115,24 @@ fn behind_sum<'a>(
     let (node, result) = (run.history.node_of(read.process)?, i128::from(read.value.as_i64()?));
     let end = *messages_of(&read, run)?.end();
     let error = |sum: i128| counts.sums.iter().map(|(low, high)| sum.abs_diff(sum.clamp(*low, *high))).min();
-    let fits = |(_, stale): &StaleReply<'_>| {
-        error(result + total(stale.current.as_ref()) - total(stale.returned.as_ref())) < error(result)
-    };
+    let behind = |(_, stale): &StaleReply<'_>| total(stale.current.as_ref()) - total(stale.returned.as_ref());
+    let fits = |read: &StaleReply<'_>| error(result + behind(read)) < error(result);
     // The result may come from a cache or from another node, so a stale value that equals it counts wherever
     // it was read.
     let earlier = replies.iter().take_while(|reply| reply.arrival <= end).filter_map(stale);
     let same =
         earlier.filter(|(_, stale)| stale.returned.is_some() && total(stale.returned.as_ref()) == result);
-    let own = uncorrected(replies, end).into_iter().filter(|(reply, _)| reply.node == node).rfind(fits);
-    let blamed =
-        own.or_else(|| same.filter(fits).max_by_key(|(reply, _)| (reply.node == node, reply.arrival)));
+    let own = Vec::from_iter(uncorrected(replies, end).into_iter().filter(|(reply, _)| reply.node == node));
+    let blamed = (own.iter().copied().rfind(fits))
+        .or_else(|| same.filter(fits).max_by_key(|(reply, _)| (reply.node == node, reply.arrival)));
     // If the read accounts for the whole error, no update is missing from the store.
-    let is_complete = blamed.is_some_and(|(_, stale)| {
-        error(result + total(stale.current.as_ref()) - total(stale.returned.as_ref())) == Some(0)
-    });
+    let is_complete = blamed.is_some_and(|read| error(result + behind(&read)) == Some(0));
     let lost = || lost_update(result, counts, replies, overwrites, run);
     let lost = (!is_complete).then(lost).flatten();
     // Stale reads that account for only a small part of the error hide its real cause.
-    let behind = |(_, stale): StaleReply<'_>| total(stale.current.as_ref()) - total(stale.returned.as_ref());
-    let of_node =
-        uncorrected(replies, end).into_iter().filter(|(reply, _)| reply.node == node).map(behind).sum();
+    let of_node = own.iter().map(behind).sum();
     let halves_error = |gain: i128| error(result + gain).map(|it| it * 2) <= error(result);
-    Some((blamed.filter(|it| lost.is_some() || halves_error(behind(*it)) || halves_error(of_node)), lost))
+    Some((blamed.filter(|it| lost.is_some() || halves_error(behind(it)) || halves_error(of_node)), lost))
 }
 
 /// Finds the write that explains a counter's wrong `result`. It prefers one that lowered a count.
