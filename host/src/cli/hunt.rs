@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use anyhow::{Result, bail, ensure};
 use clap::Args;
+use glomers_campaign::counterexample::why_large;
 use glomers_campaign::sweep_coverage::Coverage;
 use glomers_campaign::trial::scenario::Scenario;
 use glomers_campaign::trial::swarm::randomized_settings;
@@ -18,10 +19,12 @@ use glomers_campaign::verdict::{Criteria, RunResult, Verdict};
 use glomers_campaign::{Campaign, Event, Goal, HuntOptions, HuntSummary, Plan, targets};
 use glomers_checker::checker::Problem;
 use glomers_protocol::HOST;
+use glomers_report::diagnosis;
 use glomers_report::findings::{self, counted};
 use glomers_search::hunt::{Found, Shard, Tally};
 use glomers_search::skew;
 use glomers_simulator::Test;
+use glomers_simulator::nemesis;
 use glomers_simulator::nemesis::{Fault, Requirement, describe};
 use glomers_toolchains::from_here;
 
@@ -286,9 +289,7 @@ impl Printer<'_> {
             (Event::OtherShards(runs), _, Some(corpus)) if !is_quiet => {
                 format!("{} also records {} by other shards", corpus.display(), counted(runs as usize, "run"))
             }
-            (Event::SearchStarted, Some(faults), _)
-                if !is_quiet && faults.only(|_| true) == Default::default() =>
-            {
+            (Event::SearchStarted, Some(faults), _) if !is_quiet && nemesis::is_empty(faults) => {
                 "hunting without faults; use --nemesis to choose some".to_owned()
             }
             (Event::SearchStarted, Some(faults), _) if !is_quiet => {
@@ -301,8 +302,12 @@ impl Printer<'_> {
                     format!("found in run {run}: {problem}{others}\n{}", evidence("  ", outcome, problem))
                         + &needed_skew_ms.map(skew_advice).unwrap_or_default()
                         + &self.settings("  ", &candidate.test);
-                mark_answer(&finding, &format!("  {}", self.replay));
-                format!("{finding}  {}", self.replay)
+                let is_gravest = outcome.results.gravest().is_some_and(|it| it.problem() == *problem);
+                let help = if is_gravest { diagnosis::help(&outcome.results) } else { String::new() };
+                mark_answer(&finding, &format!("{help}  {}", self.replay));
+                // A shrunk run has its own remedy.
+                let help = if why_large(problem).is_some() { &help } else { "" };
+                format!("{finding}{help}  {}", self.replay)
             }
             (Event::NoTimeToShrink(_), ..) => "  not shrunk, because the hunt has ended".to_owned(),
             (Event::Shrunk { .. }, ..) => String::new(),

@@ -13,7 +13,7 @@ use glomers_campaign::verdict::{RunResult, Verdict};
 use glomers_campaign::{Campaign, Event, FIRST_SEED, FailedSeed, Plan, SweepOptions};
 use glomers_checker::checker::Valid;
 use glomers_report::verdict::last_words;
-use glomers_report::{abort, findings};
+use glomers_report::{abort, diagnosis, findings};
 use glomers_simulator::Test;
 use glomers_toolchains::from_here;
 
@@ -68,12 +68,17 @@ pub(super) fn run(
                 collect().cases.extend(case);
                 if is_new {
                     let text = describe(plan, test, run);
+                    let results = &run.outcome.results;
+                    let help =
+                        diagnosis::help(results) + &targets::help(&plan.criteria.targets, test, results);
                     let worst = &mut collect().worst;
                     if Some(run.verdict) >= *worst {
                         *worst = Some(run.verdict);
-                        mark_answer(&text, &format!("  replay: {}", arguments.replay(test.seed)));
+                        mark_answer(&text, &format!("{help}  replay: {}", arguments.replay(test.seed)));
                     }
-                    print_line(text.trim_end())?;
+                    // A shrunk run has its own remedy.
+                    let is_shrunk = !arguments.no_shrink && output::can_shrink(&run.outcome);
+                    print_line(if is_shrunk || arguments.quiet { text } else { text + &help }.trim_end())?;
                     let advice = glomers_campaign::confirmation::advice(plan, &run.outcome);
                     if let Some(advice) = advice.filter(|_| run.verdict == Verdict::Invalid) {
                         print_line(&format!("  {advice}"))?;

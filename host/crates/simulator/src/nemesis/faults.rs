@@ -78,6 +78,11 @@ impl Faults {
     }
 }
 
+/// Whether a set has no faults, swap or upgrade. That includes the set `none`, which does not equal the default.
+pub fn is_empty(faults: &Faults) -> bool {
+    faults.faults.is_empty() && faults.successor.is_none() && faults.upgrade.is_none()
+}
+
 /// The names of the plugins that nodes swap or upgrade to.
 pub fn plugins_mut(faults: &mut Faults) -> impl Iterator<Item = &mut String> {
     faults.successor.iter_mut().chain(&mut faults.upgrade)

@@ -25,7 +25,7 @@ pub(crate) use action::{REQUEST, SWAP_BACK, SWAP_TO};
 pub use backup::Backup;
 pub(crate) use description::Start;
 pub use description::{Command, Description, Phrases, Requirement, Storage};
-pub use faults::{Faults, plugins_mut};
+pub use faults::{Faults, is_empty, plugins_mut};
 pub(crate) use operator::Operator;
 pub use service::{CallFailure, Outage};
 pub use skew::Skew;
