@@ -92,14 +92,15 @@ const warnings = new Set();
  * The text of a value that leaves the plugin. Warns of a `Map` or a `Set` that JSON writes as `{}`.
  * @param {unknown} value
  * @param {string} destination
+ * @param {string} [origin] a stack that gives the place, if the author's code is no longer running
  * @returns {string}
  */
-export function stringifyData(value, destination) {
+export function stringifyData(value, destination, origin = '') {
   const text = stringify(value);
   if (searchesLeft > 0 && text.split('{}', 2).length > 1) {
     searchesLeft -= 1 + (text.length >> 10);
     const path = pathOfCollection(value);
-    const place = path && placesIn(captureStack(12))[0];
+    const place = path && (placesIn(captureStack(12))[0] ?? placesIn(origin)[0]);
     const type = /^\{"type":"([\w-]+)"/.exec(text)?.[1];
     const warning = path && `${destination}${type ? ` of type ${type}` : ''}${place ? ` at ${place}` : ''} has ${path}, which JSON writes as {}; convert it with Object.fromEntries(map) or [...set]`;
     const kind = warning?.replace(/`.*`/, '');
@@ -121,9 +122,9 @@ function pathOfCollection(value, key = '') {
   return undefined;
 }
 
-/** The text of a message's body. */
-export function stringifyBody(body) {
-  return stringifyData(object(body, 'the body of a message'), 'a message');
+/** @type {(body: unknown, origin?: string) => string} The text of a message's body. */
+export function stringifyBody(body, origin) {
+  return stringifyData(object(body, 'the body of a message'), 'a message', origin);
 }
 
 /**
