@@ -90,7 +90,7 @@ fn with_maelstrom_syntax(test: Command, words: &[String]) -> Command {
     // Every other word is then an argument of the node.
     let takes_words = has_program(words) && !has_dash;
     let is_flag = takes_words || advice::value_of(words, CHALLENGE_FLAG).is_some();
-    let test = test.mut_arg("challenge", |it| if is_flag { it.long("challenge").hide(true) } else { it });
+    let test = if is_flag { test.mut_arg("challenge", |it| it.long("challenge").hide(true)) } else { test };
     if takes_words { test.mut_arg(NODE_ARGUMENTS, |arguments| arguments.last(false)) } else { test }
 }
 

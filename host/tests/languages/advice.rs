@@ -271,6 +271,7 @@ fn a_stored_failure_of_a_program_survives_an_edit() {
         let mut project = Project::new("1", "js");
         project.run("host new ../program --challenge 3a --lang js && cd ../program", 0);
         let run = project.run("host test --time-limit 2", 1).after("next: host shrink ").to_owned();
+        project.run("host shell", 1).assert_shows(&["only plugins", "`host test`"]);
         project.run(&format!("(cd .. && host test --schedule program/{run})"), 1);
         project.run("echo 'if (' >> main.mjs", 0);
         let shrunk = project.run(&format!("host shrink {run} --budget 2s"), 0);
@@ -304,6 +305,29 @@ fn each_failed_challenge_has_its_own_remedy_and_the_summary_has_the_first() {
 
 #[test]
 #[ignore = "suite: js"]
+fn grading_stores_a_run_that_misses_a_target() {
+    with_language("js", |_| {
+        let mut project = Project::new("3d", "js");
+        let source = "import { node } from 'glomers';\nconst seen = [];\n\
+            node.on('topology', () => ({ type: 'topology_ok' }));\n\
+            node.on('read', () => ({ type: 'read_ok', messages: seen }));\n\
+            node.on('gossip', ({ body }) => { seen.push(body.value); });\n\
+            node.on('broadcast', ({ body: { message: value } }) => {\n  seen.push(value);\n\
+            setTimeout(() => node.peers.forEach((peer) => node.send(peer, { type: 'gossip', value })), 900);\n\
+            return { type: 'broadcast_ok' };\n});";
+        fs::write(project.directory.join("plugin.js"), source).unwrap();
+        let screen = project.run("host challenges 3d", 1);
+        let run = screen
+            .assert_shows(&["help: forward new values sooner"])
+            .after("next: host report ")
+            .replace(" --open", "");
+        project.assert_is_own(&run);
+        project.run("host runs", 0).assert_shows(&["valid, but missed"]);
+    });
+}
+
+#[test]
+#[ignore = "suite: js"]
 fn a_cause_and_its_remedy_fit_the_mistake() {
     with_language("js", |_| {
         let txn = "const data = {};\nnode.on('txn', async ({ body: { txn } }) => {\n  for (const op of txn) {\n\
@@ -328,6 +352,16 @@ fn a_cause_and_its_remedy_fit_the_mistake() {
                 node.on('add', ({{ body: {{ delta }} }}) => {{ {add}; return {{ type: 'add_ok' }}; }});"
             )
         };
+        let stored = |key: &str, step: &str, creates: &str| {
+            format!(
+                "const call = (body) => node.call('seq-kv', {{ key: {key}, ...body }});\n\
+                const read = () => call({{ type: 'read' }}).then((it) => it.value, () => 0);\n\
+                node.on('read', async () => ({{ type: 'read_ok', value: await read() }}));\n\
+                node.on('add', async ({{ body: {{ delta }} }}) => {{ for (;;) try {{\n  const from = await read();\n\
+                await call({{ type: 'cas', from, to: from + {step}, create_if_not_exists: {creates} }});\n\
+                return {{ type: 'add_ok' }};\n}} catch {{}} }});"
+            )
+        };
         let to_all = |delta| {
             format!("for (const id of ['n0', 'n1', 'n2']) node.send(id, {{ type: 'more', delta: {delta} }})")
         };
@@ -347,6 +381,14 @@ fn a_cause_and_its_remedy_fit_the_mistake() {
                 Some(&broadcast("if (message % 2) seen.push(message)")),
                 ["appears in no read", "never remove or replace"],
             ),
+            ("3a", Some(&broadcast("seen = [message]")), ["is missing from", "never remove or replace"]),
+            (
+                "4",
+                Some(&stored("'sum'", "1", "true")),
+                ["every final read is at least", "help: add each request's"],
+            ),
+            ("4", Some(&stored("node.id", "delta", "true")), ["different counts", "additions of every node"]),
+            ("4", Some(&stored("'sum'", "delta", "false")), ["with error 20", "help: treat error 20"]),
             ("3b", Some(&one_hop), ["cause: no node forwarded", "help: forward each new value"]),
             ("4", Some(&counter(&to_all("1"))), ["too low", "help: add each request's `delta`"]),
             ("4", Some(&counter(&to_all("2 * delta"))), ["too high", "help: apply each addition once"]),
@@ -374,6 +416,10 @@ fn a_command_without_code_takes_the_projects_test() {
         project.run("host test --node-count 2", 0).assert_shows(&["challenge 3b", "broadcast on 2 nodes"]);
         project.run("host hunt --runs 3", 0).assert_shows(&["hunting without faults"]);
         project.run("host test 3c --seed 3", 1);
+        project
+            .run("host test 3c --seed 3 --seeds 2 --no-shrink", 1)
+            .assert_shows(&["help: send each value again"]);
+        project.run("host test -- 3c", 254).assert_shows(&["--program"]);
         project.run("host test -w unique-ids --time-limit 2", 1).assert_shows(&["unique-ids on 5 nodes"]);
         project.run("host test 3c --seed 3 --nemesis none", 0);
         project.run("host hunt 3c --nemesis none --runs 1", 0).assert_shows(&["hunting without faults"]);
@@ -487,12 +533,13 @@ fn the_log_shows_what_json_would_hide() {
         let mut project = Project::new("1", "js");
         let source = "import { node } from 'glomers';\nnode.on('echo', ({ body }) => {\n  console.log('%d of', 2, NaN, { a: undefined }, Promise.resolve(4));\n\
             node.send('n0', { type: 'note', empty: new Set(), inner: [{ seen: new Map([[1, 2]]) }] });\n\
-            return { type: 'echo_ok', echo: body.echo };\n});\nnode.on('note', () => {});";
+            return { type: 'echo_ok', echo: body.echo };\n});\nnode.on('note', () => ({ type: 'note_ok', extra: new Set([1]) }));";
         fs::write(project.directory.join("plugin.js"), source).unwrap();
         project.run("host test --time-limit 1", 0);
         let log = fs::read_to_string(project.directory.join("store/latest/node-logs/n0.log")).unwrap();
         assert!(log.matches("2 of NaN { a: undefined } Promise { 4 }").count() > 1, "{log}");
         assert_eq!(log.matches("at plugin.js:4 has a Map in `inner.0.seen`").count(), 1, "{log}");
+        assert_eq!(log.matches("type note_ok at plugin.js:7 has a Set in `extra`").count(), 1, "{log}");
     });
 }
 
@@ -501,8 +548,20 @@ fn the_log_shows_what_json_would_hide() {
 fn a_file_that_a_go_plugin_opens_does_not_exist() {
     with_language("go", |_| {
         let mut project = Project::new("1", "go");
-        let check = "package main\n\nimport \"os\"\n\nfunc init() {\n_, opened := os.Open(\"a\")\n_, seen := os.Stat(\"/b\")\n\
-            if !os.IsNotExist(opened) || !os.IsNotExist(seen) || !os.IsNotExist(os.Remove(\"a\")) { panic(opened) }\n}\n";
+        let check = r#"package main
+
+import ("errors"; "os"; "syscall"; "time")
+
+func init() {
+    _, opened := os.Open("a")
+    _, seen := os.Stat("/b")
+    _, link := os.Readlink("a")
+    for _, err := range []error{opened, seen, link, os.Remove("a"), os.Chtimes("a", time.Now(), time.Now())} {
+        if !os.IsNotExist(err) { panic(err) }
+    }
+    if err := os.MkdirAll("a/b", 0o755); !errors.Is(err, syscall.EROFS) { panic(err) }
+}
+"#;
         fs::write(project.directory.join("files.go"), check).unwrap();
         let screen = project.terminal.run("host test --time-limit 1");
         assert!(screen.all.contains("operations") && !screen.all.contains("panic"), "{}", screen.all);

@@ -193,6 +193,11 @@ fn only_the_providers_of_imports_are_installed_and_a_build_comes_last() {
         }
 
         let project = place.path().join("project-1");
+        let version = "import outer\nfrom importlib.metadata import version\nversion('outer')";
+        fs::write(project.join("echo.py"), format!("{version}\n{ECHO}")).unwrap();
+        let (has_passed, text) = shell(&project, test);
+        assert!(!has_passed && text.contains("reads the metadata of the package outer"), "{text}");
+
         fs::write(project.join("echo.py"), format!("import outer\nopen('more.txt')\n{ECHO}")).unwrap();
         let (_, text) = shell(&project, test);
         let native = text.lines().find_map(|line| line.split_once("in real time: ")).expect(&text).1;

@@ -18,6 +18,7 @@ use glomers_campaign::project_file;
 use glomers_campaign::shell::{Concluder, Input, Shell};
 use glomers_campaign::subject::plugin::PluginSource;
 use glomers_campaign::trial::spec::TestSpec;
+use glomers_protocol::HOST;
 use glomers_protocol::watch::{self, DEBOUNCE, Stamp};
 use glomers_simulator::random::Seed;
 
@@ -115,9 +116,9 @@ impl Arguments {
         match test.filter(|_| self.plugin.is_none()) {
             Some(test) => match &test.flags.plugin {
                 Some(plugin) => Ok((plugin.clone(), origin)),
-                None if self.challenge.is_none() => located.map(|_| (typed.to_owned(), origin)),
+                None if self.challenge.is_none() && located.is_ok() => Ok((typed.to_owned(), origin)),
                 None => bail!(
-                    "a shell runs only plugins, and the solution of {} is a program; pass --plugin",
+                    "a shell runs only plugins, but {} runs a program; pass --plugin, or run `{HOST} test`",
                     test.title()
                 ),
             },
