@@ -323,6 +323,15 @@ fn grading_stores_a_run_that_misses_a_target() {
             .replace(" --open", "");
         project.assert_is_own(&run);
         project.run("host runs", 0).assert_shows(&["valid, but missed"]);
+
+        let flood = "node.onStart(() => void setInterval(() => node.peers.forEach((it) => node.send(it, { type: 'ping' })), 5));";
+        fs::write(
+            project.directory.join("plugin.js"),
+            format!("{source}\nnode.on('ping', () => {{}});\n{flood}"),
+        )
+        .unwrap();
+        let screen = project.run("host challenges 3d", 1);
+        assert!(screen.all.contains("run was not stored") && !screen.all.contains("next:"), "{}", screen.all);
     });
 }
 

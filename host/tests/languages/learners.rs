@@ -81,10 +81,8 @@ fn a_flood_misses_the_target_if_it_ends_and_has_no_verdict_otherwise() {
         let dir = solution(&BROADCAST.replace("FORWARD", forward));
         let finite = expect(&dir, "challenges 3d --program main.js", 1);
         assert!(finite.contains("| missed") && !finite.contains("endless"), "{finite}");
-        assert!(finite.contains("help: send several") && !dir.path().join("store").exists(), "{finite}");
-        let replay = finite.split_once("replay: host ").unwrap().1.split_once(" 0 of 1 pass").unwrap().0;
-        assert!(replay.contains("--time-limit 1."), "{replay}");
-        assert!(expect(&dir, replay, 1).contains("missed the target"));
+        assert!(finite.contains("help: send several") && finite.contains("--time-limit 1."), "{finite}");
+        assert!(expect(&dir, "runs", 0).contains("valid, but missed msgs-per-op"));
         let forward = "for (const peer of neighbours) send(peer, { type: 'broadcast', message });";
         assert!(grade("3d", &BROADCAST.replace("FORWARD", forward), 1).contains("endless loop"));
     });

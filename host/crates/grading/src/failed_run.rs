@@ -3,14 +3,18 @@
 use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 use glomers_campaign::trial::Outcome;
 use glomers_campaign::verdict::RunResult;
 use glomers_campaign::{Campaign, Plan};
 use glomers_simulator::results::Results;
+use glomers_simulator::strategies::Budget;
 
 use crate::Invocation;
 use crate::run::Run;
+
+/// How many times the messages of a run that was stopped at its budget may be sent to complete that run.
+const COMPLETION_FACTOR: usize = 4;
 
 /// The run that a failing row shows.
 pub struct FailedRun {
@@ -22,7 +26,9 @@ pub struct FailedRun {
 impl FailedRun {
     /// The run's record and verdict. `plan` must be the plan of [`Self::test`].
     ///
-    /// A simulated run is repeated, because its record can be too large to keep for every seed.
+    /// A simulated run is repeated, because its record can be too large to keep for every seed. A run that
+    /// was stopped at its message budget is completed, because the values in flight would look lost. That fails
+    /// if it takes too many more messages.
     pub fn result(&self, plan: &Plan) -> Result<RunResult> {
         let test = &plan.trial.test;
         if let Some(run) = self.run.record.lock().unwrap_or_else(PoisonError::into_inner).take() {
@@ -31,7 +37,15 @@ impl FailedRun {
             let outcome = Outcome { results: Results::of(test, &*workload, &run), run, wall };
             return Ok(RunResult { verdict: plan.criteria.judge(test, &outcome), outcome });
         }
-        let mut result = Campaign::new(plan).run(test, &mut |_| {});
+        let messages = COMPLETION_FACTOR * self.run.results.net.servers.msg_count;
+        let budget = self.run.is_over_budget.then_some(Budget { events: 0, messages });
+        let mut limited = test.clone();
+        limited.variation.budget = budget;
+        let mut result = Campaign::new(plan).run(&limited, &mut |_| {});
+        ensure!(
+            budget.is_none() || result.outcome.results.net.servers.msg_count <= messages,
+            "it sends more than {messages} messages; its `replay:` command stores it, but may take long"
+        );
         plan.trial.look_inside(test, &mut result.outcome);
         Ok(result)
     }

@@ -95,12 +95,10 @@ impl Summary {
         Some((test, row.verdict == Grade::Invalid))
     }
 
-    /// The run of the first row that ran and does not pass. `None` if that run was stopped at its message budget,
-    /// because its checkers would take the values that were still in flight for lost.
+    /// The run of the first row that ran and does not pass.
     pub fn first_failure(&self) -> Option<FailedRun> {
         let mut failed = self.rows.iter().filter(|row| row.verdict != Grade::Pass);
-        let (row, run) = failed.find_map(|row| Some((row, row.shown.clone()?)))?;
-        (!run.is_over_budget).then(|| FailedRun { test: row.test_of(&run), run })
+        failed.find_map(|row| row.shown.clone().map(|run| FailedRun { test: row.test_of(&run), run }))
     }
 
     /// Pins each challenge that has a solution.
