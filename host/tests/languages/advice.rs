@@ -426,8 +426,8 @@ fn a_command_without_code_takes_the_projects_test() {
         project.run("host hunt --runs 3", 0).assert_shows(&["hunting without faults"]);
         project.run("host test 3c --seed 3", 1);
         project
-            .run("host test 3c --seed 3 --seeds 2 --no-shrink", 1)
-            .assert_shows(&["help: send each value again"]);
+            .run("host test --seeds 2 --target msgs-per-op=1", 1)
+            .assert_shows(&["help: send several values"]);
         project.run("host test -- 3c", 254).assert_shows(&["--program"]);
         project.run("host test -w unique-ids --time-limit 2", 1).assert_shows(&["unique-ids on 5 nodes"]);
         project.run("host test 3c --seed 3 --nemesis none", 0);

@@ -76,9 +76,9 @@ pub(super) fn run(
                         *worst = Some(run.verdict);
                         mark_answer(&text, &format!("{help}  replay: {}", arguments.replay(test.seed)));
                     }
-                    // A shrunk run has its own remedy.
-                    let is_shrunk = !arguments.no_shrink && output::can_shrink(&run.outcome);
-                    print_line(if is_shrunk || arguments.quiet { text } else { text + &help }.trim_end())?;
+                    // Shrinking prints the remedy too.
+                    let is_brief = arguments.quiet || output::can_shrink(&run.outcome);
+                    print_line(if is_brief { text } else { text + &help }.trim_end())?;
                     let advice = glomers_campaign::confirmation::advice(plan, &run.outcome);
                     if let Some(advice) = advice.filter(|_| run.verdict == Verdict::Invalid) {
                         print_line(&format!("  {advice}"))?;
