@@ -59,6 +59,9 @@ wheel(".", "outer", "outer", "import inner", "Requires-Dist: inner\n")
 wheel(".", "inner", "inner")
 wheel(".", "spare", "spare")
 wheel(".", "distant", "renamed")
+wheel(".", "outer2", "outer2", "import renamed", "Requires-Dist: distant\n")
+wheel(".", "lazy", "lazy", "def load():\n  import renamed")
+wheel(".", "sloppy", "sloppy", "import sourced")
 wheel(".", "acme_one", "acme/one")
 wheel(".", "acme_two", "acme/two")
 wheel(".", "sly", "sly", "", f"Requires-Dist: unused @ file://{here}/unused-1.tar.gz\n")
@@ -162,6 +165,14 @@ fn only_the_providers_of_imports_are_installed_and_a_build_comes_last() {
             "{text}"
         );
 
+        let hash = |name: &str| {
+            let file = format!("{name}-1-py3-none-any.whl");
+            let code =
+                format!("import hashlib; print(hashlib.sha256(open('{file}', 'rb').read()).hexdigest())");
+            let sum = String::from_utf8(call("python3", place.path(), &["-c", &code]).stdout).unwrap();
+            format!("{name}==1 \\\n  --hash=sha256:{sum}")
+        };
+        let hashed = hash("distant") + &hash("outer2");
         for (list, check, builds) in [
             (
                 "../old/marked ; python_version < '3'\n../new/marked ; python_version >= '3'",
@@ -174,6 +185,9 @@ fn only_the_providers_of_imports_are_installed_and_a_build_comes_last() {
                 0,
             ),
             ("top\n../vendor/dep-0-py3-none-any.whl", "import top\nassert top.dep.v == 0", 0),
+            ("lazy\ndistant\n../unused", "import lazy\nlazy.load()", 0),
+            ("../unused\nsloppy\n../sourced-1.tar.gz", "import sloppy", 1),
+            (&hashed, "import outer2", 0),
             ("dep\nold-top", "import dep, \\\n  old_top\nassert dep.v == 1", 0),
             ("../vendor/mid-1-py3-none-any.whl\n../sourced-1.tar.gz", "import mid", 1),
             ("../unused\n../vendor/l", "import deep", 1),
@@ -191,6 +205,11 @@ fn only_the_providers_of_imports_are_installed_and_a_build_comes_last() {
             let (has_passed, text) = shell(&project, test);
             assert!(has_passed && text.matches("runs its code").count() == builds, "{list}: {text}");
         }
+
+        fs::write(project.join("requirements.txt"), "--no-index\n--find-links ..\ndistant==7\n").unwrap();
+        fs::write(project.join("echo.py"), format!("import renamed\n{ECHO}")).unwrap();
+        let (has_passed, text) = shell(&project, test);
+        assert!(!has_passed && text.contains("cannot install `distant==7`"), "{text}");
 
         let project = place.path().join("project-1");
         let version = "import outer\nfrom importlib.metadata import version\nversion('outer')";

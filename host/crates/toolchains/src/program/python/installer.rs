@@ -39,6 +39,8 @@ pub(super) struct Installer<'a> {
     failed: BTreeSet<(usize, bool)>,
     /// Why requirements could not be installed.
     pub notes: Vec<String>,
+    /// The same for requirements whose names resemble no import. They matter only if a module stays missing.
+    unlikely_notes: Vec<String>,
 }
 
 /// A directory with some entries and their dependencies.
@@ -50,8 +52,9 @@ struct Installation {
 
 impl<'a> Installer<'a> {
     pub fn new(file: PathBuf, tool: &'a Found) -> Installer<'a> {
-        let (installed, linked, failed, notes) = Default::default();
-        Installer { requirements: Requirements::read(&file), file, tool, installed, linked, failed, notes }
+        let (installed, linked, failed, notes, unlikely_notes) = Default::default();
+        let requirements = Requirements::read(&file);
+        Installer { requirements, file, tool, installed, linked, failed, notes, unlikely_notes }
     }
 
     /// The directories of packages, in the order of the module path. The build of a local directory precedes that
@@ -67,17 +70,23 @@ impl<'a> Installer<'a> {
 
     /// Adds a requirement that provides one of these modules to the [`Self::roots`]. Returns whether it found one.
     pub fn provide(&mut self, missing: &Missing) -> bool {
-        !missing.all.is_empty()
+        let is_found = !missing.all.is_empty()
             && self.attempts(missing).into_iter().any(|(step, distance, index)| match step {
                 Step::Link => self.link(index, missing),
                 _ => self.add(index, step == Step::Build, missing, distance < UNLIKE),
-            })
+            });
+        if !is_found && !missing.needed.is_empty() && self.notes.is_empty() {
+            self.notes.extend(self.unlikely_notes.drain(..).take(MAX_UNLIKELY_NOTES));
+        }
+        is_found
     }
 
     /// The ways to look for the missing modules, in order, each with its [`distance`] and its entry.
     fn attempts(&self, missing: &Missing) -> Vec<(Step, u8, usize)> {
         let mut attempts = Vec::new();
         let needs_package = missing.needed.iter().any(|it| !it.contains('.'));
+        // An installed package may import a listed one that it does not declare, or that a hash kept pip from adding.
+        let may_try_any = !missing.wanted.is_empty() || !self.installed.is_empty();
         for (index, entry) in self.requirements.entries.iter().enumerate() {
             let contents = match &entry.origin {
                 Origin::Directory(path) => modules_below(path, 2),
@@ -89,7 +98,7 @@ impl<'a> Installer<'a> {
                 Origin::Directory(_) => attempts.push((Step::Link, to_any, index)),
                 Origin::Source => {}
                 _ if to_any < UNLIKE => attempts.push((Step::NamedWheel, to_any, index)),
-                _ if !missing.wanted.is_empty() => attempts.push((Step::OtherWheel, to_any, index)),
+                _ if may_try_any => attempts.push((Step::OtherWheel, to_any, index)),
                 _ => {}
             }
             // The build of a directory that is in use installs its dependencies.
@@ -115,7 +124,7 @@ impl<'a> Installer<'a> {
             .is_some_and(|root| self.linked.insert(index, root).is_none())
     }
 
-    /// Installs an entry, if it has a missing module. A failed build of a likely entry leaves a note.
+    /// Installs an entry, if it has a missing module. A failed build leaves a note.
     fn add(&mut self, index: usize, is_built: bool, missing: &Missing, is_likely: bool) -> bool {
         // A requirement that has a wheel would give the same modules if it were built.
         let has_wheel = matches!(self.requirements.entries[index].origin, Origin::Index | Origin::Wheel)
@@ -131,7 +140,8 @@ impl<'a> Installer<'a> {
             Ok(Some(root)) => self.merge(Installation { entries: vec![index], is_built, root }),
             Err(error) => {
                 self.failed.insert((index, is_built));
-                self.notes.extend((is_built && is_likely).then(|| format!("{error:#}")));
+                let notes = if is_likely { &mut self.notes } else { &mut self.unlikely_notes };
+                notes.extend(is_built.then(|| format!("{error:#}")));
                 return false;
             }
         }
@@ -217,6 +227,9 @@ impl<'a> Installer<'a> {
 
 /// The number of parts in the longest module name that is looked for in a requirement.
 const MODULE_DEPTH: usize = 5;
+
+/// Without a network, every requirement fails for the same reason.
+const MAX_UNLIKELY_NOTES: usize = 3;
 
 const SIMILAR: u8 = 2;
 const UNLIKE: u8 = 3;

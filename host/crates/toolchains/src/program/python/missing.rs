@@ -12,11 +12,11 @@ use crate::files;
 pub(super) struct Missing {
     /// Those without which the project's own code may fail.
     pub needed: BTreeSet<String>,
-    /// The top-level modules that it may import, even on a condition.
+    /// The top-level modules that it may import, even on a condition, and those that a package imports on none.
     pub possible: BTreeSet<String>,
     /// Those that the project's own code imports anywhere.
     pub wanted: BTreeSet<String>,
-    /// Those and the imports of packages. They are optional, because pip has installed each package's dependencies.
+    /// Those and the imports of packages, which are usually optional, because pip installs a package's dependencies.
     pub all: BTreeSet<String>,
 }
 
@@ -62,6 +62,9 @@ impl Modules {
                 let mut absent = Vec::new();
                 if !name.is_empty() && !is_standard(name) && !known.contains(name) {
                     missing.all.insert(name.to_owned());
+                    let is_certain =
+                        import.need == Need::Certain && import.function.is_none() && !import.is_in_main;
+                    missing.possible.extend((!is_local && is_certain).then(|| name.to_owned()));
                     absent.extend((is_local && !doubtful.contains(name)).then(|| name.to_owned()));
                 }
                 if is_local && !is_standard(name) && !own.contains(name) {
