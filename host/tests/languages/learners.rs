@@ -78,11 +78,9 @@ fn a_flood_misses_the_target_if_it_ends_and_has_no_verdict_otherwise() {
         let forward =
             "for (const peer of neighbours.filter((peer) => !acknowledged.has(peer + '/' + message))) {
             call(peer, { type: 'broadcast', message }).then(() => acknowledged.add(peer + '/' + message)); }";
-        let dir = solution(&BROADCAST.replace("FORWARD", forward));
-        let finite = expect(&dir, "challenges 3d --program main.js", 1);
+        let finite = grade("3d", &BROADCAST.replace("FORWARD", forward), 1);
         assert!(finite.contains("| missed") && !finite.contains("endless"), "{finite}");
-        assert!(finite.contains("help: send several") && finite.contains("--time-limit 1."), "{finite}");
-        assert!(expect(&dir, "runs", 0).contains("valid, but missed msgs-per-op"));
+        assert!(finite.contains("help: send several") && finite.contains("run was not stored"), "{finite}");
         let forward = "for (const peer of neighbours) send(peer, { type: 'broadcast', message });";
         assert!(grade("3d", &BROADCAST.replace("FORWARD", forward), 1).contains("endless loop"));
     });

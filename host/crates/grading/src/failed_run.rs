@@ -16,6 +16,9 @@ use crate::run::Run;
 /// How many times the messages of a run that was stopped at its budget may be sent to complete that run.
 const COMPLETION_FACTOR: usize = 4;
 
+const TOO_LARGE: &str =
+    "it sends too many messages; to store a shorter one, run its `replay:` command with --time-limit 1";
+
 /// The run that a failing row shows.
 pub struct FailedRun {
     /// The run's test, with the targets that it must meet.
@@ -37,15 +40,17 @@ impl FailedRun {
             let outcome = Outcome { results: Results::of(test, &*workload, &run), run, wall };
             return Ok(RunResult { verdict: plan.criteria.judge(test, &outcome), outcome });
         }
-        let messages = COMPLETION_FACTOR * self.run.results.net.servers.msg_count;
-        let budget = self.run.is_over_budget.then_some(Budget { events: 0, messages });
-        let mut limited = test.clone();
-        limited.variation.budget = budget;
-        let mut result = Campaign::new(plan).run(&limited, &mut |_| {});
+        let (results, is_partial) = (&self.run.results, self.run.is_over_budget);
+        let (operations, messages) =
+            (test.rate * test.time_limit_ns as f64 / 1e9, COMPLETION_FACTOR * results.net.servers.msg_count);
         ensure!(
-            budget.is_none() || result.outcome.results.net.servers.msg_count <= messages,
-            "it sends more than {messages} messages; its `replay:` command stores it, but may take long"
+            !is_partial || (COMPLETION_FACTOR * results.stats.total.count) as f64 >= operations,
+            TOO_LARGE
         );
+        let mut limited = test.clone();
+        limited.variation.budget = is_partial.then_some(Budget { events: 0, messages });
+        let mut result = Campaign::new(plan).run(&limited, &mut |_| {});
+        ensure!(!is_partial || result.outcome.results.net.servers.msg_count <= messages, TOO_LARGE);
         plan.trial.look_inside(test, &mut result.outcome);
         Ok(result)
     }

@@ -27,9 +27,6 @@ const STALLED_SHARE: f64 = 10.0;
 /// The number of events within which the messages of a few operations must end.
 const PATIENCE_EVENTS: u64 = 300_000;
 
-/// A tenth of a second.
-const TENTH_NS: u64 = 100_000_000;
-
 /// The duration of a minimal load. At the rate of 3d, it has about five broadcasts.
 const FEW_OPERATIONS_NS: u64 = 100_000_000;
 
@@ -109,11 +106,6 @@ impl Run {
             arguments.spec.protocol_violations = Some(ProtocolViolations::Fail);
         }
         let is_cut_short = is_over_budget && !breaks_protocol;
-        let load_ns = run.ended_ns.saturating_sub(run.load_began_ns);
-        if is_over_budget {
-            // A replay has no budget, and a whole run of a flood can take hours.
-            arguments.spec.time_limit = arguments.spec.time_limit.min((load_ns / TENTH_NS + 1) as f64 / 10.0);
-        }
         let has_instant_duplicates =
             plan.trial.subject.is_deterministic() && has_only_instant_duplicates(&outcome);
         let has_early_crash = failed_start::has_early_crash(run);
@@ -129,7 +121,7 @@ impl Run {
             let targets: Vec<_> =
                 challenge.targets.iter().filter(|target| !is_cut_short || is_cost(target)).copied().collect();
             let mut lines = targets::explain(&targets, test, &outcome);
-            let time = seconds(load_ns);
+            let time = seconds(run.ended_ns.saturating_sub(run.load_began_ns));
             lines.extend(is_cut_short.then(|| {
                 format!("the run was stopped at {time}, because it had sent more than a whole run may")
             }));
