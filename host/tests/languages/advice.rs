@@ -324,14 +324,47 @@ fn grading_stores_a_run_that_misses_a_target() {
         project.assert_is_own(&run);
         project.run("host runs", 0).assert_shows(&["valid, but missed"]);
 
-        let flood = "node.onStart(() => void setInterval(() => node.peers.forEach((it) => node.send(it, { type: 'ping' })), 5));";
+        // Grading stops this one halfway, at its message budget.
+        let pings = "node.onStart(() => void setInterval(() => node.peers.forEach((it) => node.send(it, { type: 'ping' })), 200));";
         fs::write(
             project.directory.join("plugin.js"),
-            format!("{source}\nnode.on('ping', () => {{}});\n{flood}"),
+            format!("{source}\nnode.on('ping', () => {{}});\n{pings}"),
         )
         .unwrap();
         let screen = project.run("host challenges 3d", 1);
-        assert!(screen.all.contains("run was not stored") && !screen.all.contains("next:"), "{}", screen.all);
+        assert!(
+            screen.all.contains("was stopped at") && screen.all.contains("--time-limit 20"),
+            "{}",
+            screen.all
+        );
+        project.run("host check store/latest", 0);
+        assert_ne!(screen.after("next: host report ").replace(" --open", ""), run);
+    });
+}
+
+#[test]
+#[ignore = "suite: js"]
+fn a_shrunk_run_says_that_it_is_fixed_even_if_it_has_nothing_left_to_check() {
+    with_language("js", |_| {
+        let mut project = Project::with_bug("3a", "none");
+        let source =
+            format!("{}\nnode.on('read', () => ({{ type: 'read_ok' }}));", include_str!("advice/plugin.js"));
+        fs::write(project.directory.join("plugin.js"), source).unwrap();
+        let shrunk = project.run("host test --seed 1 --time-limit 2 --shrink", 1);
+        project.edit("none");
+        project.run(shrunk.after("replay: "), 1).assert_shows(&["no longer reproduces"]);
+    });
+}
+
+#[test]
+#[ignore = "suite: js"]
+fn a_restart_is_named_if_it_may_have_lost_the_data() {
+    with_language("js", |_| {
+        let mut project = Project::with_bug("3a", "none");
+        project.run("host test --seed 4", 0);
+        project
+            .run("host test --seed 4 --nemesis kill --nemesis-interval 2", 1)
+            .assert_shows(&["n0 lost its memory", "on disk"]);
     });
 }
 

@@ -85,10 +85,12 @@ fn causes(results: &Results) -> Vec<&str> {
     // A cycle of calls is only a warning beside a wrong result. It explains a lost value that the network has
     // not dropped, because a node that waits does not store or forward it.
     let is_lost = results.gravest().is_some_and(|finding| finding.kind == Anomaly::LostElement);
-    if is_lost && !causes.iter().any(|cause| cause.contains(DROPPED)) {
+    let is_dropped = causes.iter().any(|cause| cause.contains(DROPPED));
+    if is_lost && !is_dropped {
         causes.splice(0..0, cycle_of_warning(results));
     }
-    causes.sort_by_key(|cause| (!cause.contains(UNHANDLED), !cause.contains(EMPTIED)));
+    // A value that a dropped message carried was not in an emptied collection.
+    causes.sort_by_key(|cause| (!cause.contains(UNHANDLED), cause.contains(EMPTIED) == is_dropped));
     causes
 }
 

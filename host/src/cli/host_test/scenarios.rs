@@ -183,6 +183,16 @@ fn print_failure(expected: &str, ready: &Ready, run: RunResult, command: &str) -
             let advice = "it no longer reproduces. If the bug is fixed, change `expect` to `valid`";
             format!("{}: expected {expected}, got valid\n  {advice}\n", path.display())
         }
+        // A shrunk run may have too few operations for a verdict once its bug is fixed.
+        _ if expected != "valid"
+            && outcome.results.valid == Valid::Unknown
+            && outcome.results.violations.is_empty() =>
+        {
+            reason(format!(
+                "{}: {expected} no longer reproduces, but the run has no verdict: ",
+                path.display()
+            ))
+        }
         _ => reason(format!("{}: expected {expected}, got ", path.display())),
     };
     mark_answer(&text, "");

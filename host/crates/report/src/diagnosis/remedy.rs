@@ -6,13 +6,15 @@ use glomers_simulator::results::Results;
 use super::{CYCLE, DROPPED, EMPTIED, UNHANDLED, causes, split_advice};
 use crate::findings::line;
 
+const SILENT: &str = "no node sent a message";
+
 const OWN_OFFSET: &str = "give each message of a key its own offset; with several nodes, let one assign them, or reserve each with `cas`";
 
 /// The line with a remedy for a run that has failed. It is empty if none is known.
 pub fn help(results: &Results) -> String {
     let (finding, reason) = (results.gravest().or(results.unjudged.first()), results.reason());
     if reason.contains("as if writes were not replicated") {
-        return labelled(Some("send the writes of each transaction to the other nodes".to_owned()));
+        return labelled(Some("send the writes of each transaction to the other nodes, and apply them there under the same keys".to_owned()));
     }
     labelled(finding.and_then(|it| remedy(it.kind, &reason, &causes(results))))
 }
@@ -54,9 +56,14 @@ fn of_cause(kind: Anomaly, has: impl Fn(&str) -> bool) -> Option<&'static str> {
         _ if CYCLE.into_iter().any(&has) => {
             "release every lock before you call another node, and reply on every path of the handler"
         }
-        _ if has(EMPTIED) => "convert that collection to an array or an object before it leaves the plugin",
+        _ if has(EMPTIED) && !has(DROPPED) => {
+            "convert that collection to an array or an object before it leaves the plugin"
+        }
         _ if has(" overwrote an update ") => {
             "update the key with `cas` instead of `write`; if `cas` fails, read again and retry"
+        }
+        _ if has(" lost its memory in ") && !has(DROPPED) && !has(SILENT) => {
+            "if the test passes with `--nemesis none`, keep each update on disk or in a service, and load it at the start"
         }
         Anomaly::DuplicateId if has("rounded to a float64") => "send the IDs as strings",
         _ => return None,
@@ -65,7 +72,7 @@ fn of_cause(kind: Anomaly, has: impl Fn(&str) -> bool) -> Option<&'static str> {
 
 fn of_kind(kind: Anomaly, reason: &str, causes: &[&str]) -> Option<&'static str> {
     let has = |words: &str| causes.iter().any(|cause| cause.contains(words));
-    let is_silent = has("no node sent a message");
+    let is_silent = has(SILENT);
     Some(match kind {
         Anomaly::LostElement if has(DROPPED) => "send each value again until its receiver acknowledges it",
         Anomaly::LostElement if has("every `read` returned an empty list") => match is_silent {
@@ -88,7 +95,7 @@ fn of_kind(kind: Anomaly, reason: &str, causes: &[&str]) -> Option<&'static str>
         Anomaly::DuplicateId if has(" repeated its own ID") => {
             "give each ID a counter, and increment and read it in one step"
         }
-        Anomaly::DuplicateId => "make each ID from the node's name and a counter",
+        Anomaly::DuplicateId => "make each ID from the node's name and a counter, as in `n1-42`",
         Anomaly::LostElement if has("returns it as the string") => {
             "return each value with the type that it came with"
         }
@@ -102,13 +109,19 @@ fn of_kind(kind: Anomaly, reason: &str, causes: &[&str]) -> Option<&'static str>
             "store each value before you acknowledge it, and never remove or replace stored values"
         }
         Anomaly::LostElement if has("no node forwarded ") => {
-            "forward each new value, also if it came from another node"
+            "forward each new value without a long delay, also if it came from another node"
         }
         Anomaly::ImpossibleSum if has(" too high") => {
             "apply each addition once, even if a call or a message is repeated"
         }
-        Anomaly::ImpossibleSum if has(" too low") => {
+        Anomaly::ImpossibleSum if has("the store lacks additions") => {
             "add each request's `delta` in one atomic step, such as a `cas` that you retry until it succeeds"
+        }
+        Anomaly::ImpossibleSum if has(" too low") => {
+            "add each request's `delta` to a separate count for its node, and let `read` sum the counts of all nodes"
+        }
+        Anomaly::ImpossibleSum if has("the network lost messages") => {
+            "send each node's count to the others again and again, and let `read` sum the counts of all nodes"
         }
         Anomaly::ImpossibleSum if has("different counts") => "let `read` include the additions of every node",
         Anomaly::LostWrite if has(" different messages: ") => OWN_OFFSET,

@@ -32,6 +32,15 @@ fn a_broken_rule_is_the_remedy_unless_a_cause_is_known() {
 }
 
 #[test]
+fn a_dropped_message_outranks_an_emptied_collection_and_a_restart() {
+    let dropped = format!("the `gossip`{DROPPED}by a partition");
+    for (other, words) in [(EMPTIED, "convert"), ("n0 lost its memory in a restart", "on disk")] {
+        assert!(remedy(Anomaly::LostElement, "", &[other]).unwrap().contains(words));
+        assert!(remedy(Anomaly::LostElement, "", &[other, &dropped]).unwrap().contains("again until"));
+    }
+}
+
+#[test]
 fn a_compile_error_is_to_be_corrected_at_its_place() {
     for (messages, place) in [
         ("error[E0425]: cannot find value `x`\n --> src/lib.rs:3:5", "at src/lib.rs:3,"),

@@ -66,7 +66,7 @@ fn of_two_nodes(node: &str, other: &str, history: &History) -> String {
 }
 
 /// When a node received `init` again between two operations, since the load began.
-fn restart_ns(node: &str, first: &Op, second: &Op, run: &Run) -> Option<u64> {
+pub(super) fn restart_ns(node: &str, first: &Op, second: &Op, run: &Run) -> Option<u64> {
     let journal = &run.journal;
     let span = run.load_began_ns + first.time_ns + 1..=run.load_began_ns + second.time_ns;
     let restart = journal.moments().find(|moment| {

@@ -13,6 +13,7 @@ use super::{
     add_of, could_always_reply, elements_of, is_journal_complete, listed, reads_with_nodes, scalars,
 };
 use crate::Run;
+use crate::journal::calls;
 
 pub(super) fn explain<'j>(
     finding: &Finding,
@@ -37,10 +38,10 @@ fn of_element(add: &Op, last_reads: &BTreeMap<&str, &Op>, run: &Run) -> Option<S
     let has = |read: &Op, is_it: &dyn Fn(&Value) -> bool| elements_of(read).any(is_it);
     let own = last_reads.get(origin).filter(|read| read.is_final)?;
     let quoted = format!("\"{}\"", add.value);
-    if has(own, &|it| it.to_string() == quoted) {
-        return Some(format!("{origin} got the number {value}, but returns it as the string {quoted}"));
-    }
     if !has(own, &|it| *it == add.value) {
+        if has(own, &|it| it.to_string() == quoted) {
+            return Some(format!("{origin} got the number {value}, but returns it as the string {quoted}"));
+        }
         // With a single node, the finding says as much.
         return (last_reads.len() > 1)
             .then(|| format!("{origin} acknowledged {value}, but its own last read lacks that value"));
@@ -72,11 +73,18 @@ fn of_counter(final_reads: &BTreeMap<&str, &Op>, counts: &Counts<'_>, run: &Run)
     let (lowest, highest) = (*values.iter().min()?, *values.iter().max()?);
     let (low, high) = (counts.sums.first()?.0, counts.sums.last()?.1);
     // If the store itself lacks additions, a difference between the nodes' reads does not explain the error.
-    let differ = lowest != highest && !counts.has_stored_too_little();
+    let is_stored = counts.has_stored_too_little();
+    let drops =
+        if calls::first_loss_ns(&run.journal).is_some() { ", and the network lost messages" } else { "" };
     Some(match () {
         _ if highest > high => format!("the count of {highest} is at least {} too high", highest - high),
-        _ if differ => format!("the nodes end with different counts, from {lowest} to {highest}"),
-        _ if highest < low => format!("every final read is at least {} too low", low - highest),
+        _ if lowest != highest && !is_stored => {
+            format!("the nodes end with different counts, from {lowest} to {highest}{drops}")
+        }
+        _ if highest < low => {
+            let store = if is_stored { ", and the store lacks additions too" } else { "" };
+            format!("every final read is at least {} too low{store}", low - highest)
+        }
         _ => return None,
     })
 }

@@ -10,6 +10,7 @@ mod final_reads;
 mod hang;
 mod logged;
 mod mistakes;
+mod restarts;
 mod scalars;
 pub(crate) mod service_errors;
 mod stale_reads;
@@ -77,6 +78,9 @@ pub(super) fn explain(mut results: Results, nodes: &[String], run: &Run) -> Resu
         );
         if causes.is_empty() && finding.details.is_empty() && !has_timeouts {
             causes.extend(final_reads::explain(finding, &counts, run));
+        }
+        if !causes.iter().any(|it| it.contains(" was restarted at ")) {
+            causes.extend(restarts::explain(finding, nodes, run));
         }
         results.violations[gravest].details.extend(causes);
     }
