@@ -39,7 +39,7 @@ use crate::workload::{Errors, Workload};
 pub use self::doubt::unresponsive_node;
 pub use self::fault_coverage::is_harmless;
 pub use self::inside::{Assertions, BreachReport, BrokenReport, Invariants};
-pub use self::nodes::{CrashReport, Nodes, OffenceReport, SwapReport};
+pub use self::nodes::{CrashReport, Nodes, OffenceReport, SwapReport, suspected_restart};
 pub use self::verdict::{Conditions, StoredVerdict, Verdict, checker_doubt, is_limitation};
 
 /// The results of all checkers, as stored in `results.json`.
@@ -230,7 +230,7 @@ impl Results {
         let logged =
             self.warnings.iter().filter(|warning| self.violations.is_empty() && causes::is_cause(warning));
         let logged = logged.flat_map(|warning| [&warning.text].into_iter().chain(&warning.details));
-        details.chain(logged).map(String::as_str).collect()
+        details.chain(&self.nodes.restart).chain(logged).map(String::as_str).collect()
     }
 
     /// The warnings about replies that a client could not understand.

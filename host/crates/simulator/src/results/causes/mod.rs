@@ -1,6 +1,6 @@
 //! Looks for the causes of a failure in data that checkers do not see: the messages between servers and the
-//! nodes' logs. Causes are added to the details of findings, so every output shows the same ones. They never
-//! change a verdict.
+//! nodes' logs. Causes are added to the details of findings, so every output shows the same ones. Only
+//! a restart is kept apart. They never change a verdict.
 
 mod carriers;
 mod counts;
@@ -80,7 +80,7 @@ pub(super) fn explain(mut results: Results, nodes: &[String], run: &Run) -> Resu
             causes.extend(final_reads::explain(finding, &counts, run));
         }
         if !causes.iter().any(|it| it.contains(" was restarted at ")) {
-            causes.extend(restarts::explain(finding, nodes, run));
+            results.nodes.restart = restarts::explain(finding, nodes, run);
         }
         results.violations[gravest].details.extend(causes);
     }
