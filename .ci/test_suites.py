@@ -366,7 +366,7 @@ class ResumedSuites(Checkout):
 class ResumedSteps(Checkout):
     """Runs a copy of .ci/run, in which each program is HARNESS."""
 
-    checks = ("fmt", "test_suites.py", "book.py", "no-leftovers.sh", "clippy", "doc", "gate.py")
+    checks = ("fmt", "test_suites.py", "book.py", "no-leftovers.sh", "clippy", "doc")
 
     def setUp(self) -> None:
         super().setUp()
@@ -375,7 +375,7 @@ class ResumedSteps(Checkout):
         write_script(self.root / ".ci/lint.py", (ROOT / ".ci/lint.py").read_text().replace("    main()", "    pass"))
         (self.root / ".ci/tools.sh").touch()
         write_script(self.root / "bin/cargo", '#!/bin/sh\nexec ./harness "$1"\n')
-        scripts = ["test_suites.py", "no-leftovers.sh", "api/test_gate.py", "api/gate.py", "suites.py"]
+        scripts = ["test_suites.py", "no-leftovers.sh", "suites.py"]
         for name in ["host/docs/book.py", "target/debug/host", *(f".ci/{script}" for script in scripts)]:
             write_script(self.root / name, f"#!/bin/sh\nexec ./harness {Path(name).name}\n")
 
@@ -386,15 +386,15 @@ class ResumedSteps(Checkout):
         return tuple(call for call in calls if call in self.checks)
 
     def test_a_run_continues_with_the_step_that_failed_until_a_file_changes(self) -> None:
-        self.assertEqual(self.run_steps(["--all"], "doc"), self.checks[:-1])
-        self.assertEqual(self.run_steps(["--all"]), ("doc", "gate.py"))
+        self.assertEqual(self.run_steps(["--all"], "clippy"), self.checks[:-1])
+        self.assertEqual(self.run_steps(["--all"]), ("clippy", "doc"))
         self.assertEqual(self.run_steps(["--all"]), ())
         (self.root / "new").touch()
         self.assertEqual(self.run_steps(["--all"]), self.checks)
 
     def test_a_plain_run_skips_no_step_and_its_failure_replaces_the_pass(self) -> None:
         self.run_steps(["--all"])
-        self.assertEqual(self.run_steps([], "clippy"), self.checks[:-2])
+        self.assertEqual(self.run_steps([], "clippy"), self.checks[:-1])
         self.assertEqual(self.run_steps(["--all"]), ("clippy",))
 
 

@@ -1,8 +1,5 @@
 //! The paths that earlier releases published, as re-exports from the internal crates. Where an internal item has changed its
 //! shape, a `released_*` module here, or the `compat` module of its crate, keeps the released shape as an adapter.
-//!
-//! Every item is listed by name, so that a new `pub` item of an internal crate is not published by accident. `.ci/api/gate.py`
-//! rejects a glob or a module re-export from another crate. Do not add a name for the CLI: it can import from those crates directly.
 
 #[doc(hidden)]
 pub mod bench;

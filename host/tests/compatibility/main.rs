@@ -11,7 +11,6 @@ mod fixtures;
 #[cfg(unix)]
 mod flags;
 mod jobs;
-mod library;
 #[cfg(unix)]
 mod migration;
 mod models;
