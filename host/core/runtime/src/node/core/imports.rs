@@ -198,13 +198,14 @@ impl<E: Environment> Host for Core<E> {
         if !assertion.details.is_empty() {
             checked("detail", assertion.details)?;
         }
-        if self.event_assertion_bytes > MAX_EVENT_ASSERTIONS {
+        // Violations have a limit of their own, so that other assertions cannot hide the first one.
+        let bytes = &mut self.event_assertion_bytes[usize::from(assertion.is_broken())];
+        if *bytes > MAX_EVENT_ASSERTIONS {
             return Ok(());
         }
-        self.event_assertion_bytes +=
-            size_of::<Assertion<'_>>() + assertion.name.len() + assertion.details.len();
+        *bytes += size_of::<Assertion<'_>>() + assertion.name.len() + assertion.details.len();
         self.environment.assert(&self.id, assertion);
-        if self.event_assertion_bytes > MAX_EVENT_ASSERTIONS {
+        if *bytes > MAX_EVENT_ASSERTIONS {
             let text = "the plugin made too many assertions in one event; the rest are dropped";
             self.log_line(Level::Warn, Origin::Host, text);
         }

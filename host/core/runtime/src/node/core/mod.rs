@@ -58,7 +58,7 @@ pub(super) struct Core<E> {
     /// The requests that the current event has replied to. If the event traps, they are reopened.
     answered: Vec<(u64, Request)>,
     event_log_bytes: usize,
-    event_assertion_bytes: usize,
+    event_assertion_bytes: [usize; 2],
     /// Whether `inspect.state` is running. It must have no side effects.
     pub(super) is_inspecting: bool,
     /// Whether the guest attempted a side effect during inspection, which traps.
@@ -122,7 +122,7 @@ impl<E: Environment> Core<E> {
             late_successes: 0,
             last_dropped: None,
             event_log_bytes: 0,
-            event_assertion_bytes: 0,
+            event_assertion_bytes: [0; 2],
             is_inspecting: false,
             has_acted_in_inspect: false,
             inspection_random: 0,
@@ -202,7 +202,7 @@ impl<E: Environment> Core<E> {
     pub(super) fn begin_event(&mut self) -> Mark {
         self.event = self.outbox.mark();
         self.answered.clear();
-        (self.event_log_bytes, self.event_assertion_bytes, self.has_instant_call) = (0, 0, false);
+        (self.event_log_bytes, self.event_assertion_bytes, self.has_instant_call) = (0, [0; 2], false);
         self.event
     }
 
