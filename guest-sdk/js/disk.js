@@ -3,7 +3,7 @@ import { MAX, natural, object, string, uint8Array } from './arguments.js';
 import { outcomeOf } from './calls.js';
 import { disk as host } from './contract.js';
 import { ErrorCode, RpcError } from './errors.js';
-import { parse, stringifyData } from './json.js';
+import { InexactNumber, parse, stringifyData } from './json.js';
 import { decode, encode } from './utf8.js';
 
 const TEXTS = {
@@ -41,7 +41,9 @@ function ask(work) {
 function understood(read) {
   try {
     return read();
-  } catch {
+  } catch (error) {
+    // The value is intact, so the plugin must not discard it as damaged.
+    if (error instanceof InexactNumber) throw new RpcError(ErrorCode.CRASH, `a stored value cannot be read: ${error.message}`);
     throw new DiskError('unreadable');
   }
 }

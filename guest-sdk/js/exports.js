@@ -8,7 +8,7 @@ import { callTasks, pendingCalls, settle } from './calls.js';
 import { describe, log } from './console.js';
 import { connect } from './contract.js';
 import { RpcError } from './errors.js';
-import { warnOfFrozenValues } from './frozen.js';
+import { checkFrozenValues } from './frozen.js';
 import { prepare, reportLoss, restore, resume, save, snapshot, start, startFresh } from './migrate.js';
 import { expire, hasStartHook, pendingHandlers, receive, state } from './node.js';
 import { REPEAT_INIT } from './options.js';
@@ -58,7 +58,7 @@ function mayRefuse(work) {
 /** @returns {void} */
 function connectToHost() {
   connect({ assert, disk, host, jobs: globalThis.glomersJobs, kv, oracle });
-  warnOfFrozenValues();
+  mayRefuse(checkFrozenValues);
 }
 
 /** Starts the node, which may refuse until it first waits. */

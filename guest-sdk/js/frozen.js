@@ -1,6 +1,6 @@
 /*
  * The top level of a plugin runs once, during the build, so a random number or a time that it takes is the same on every node and
- * in every run. This module records where that happens, and each node logs those lines when it starts.
+ * in every run. This module records where that happens, and each node reports those lines when it starts.
  */
 import { log } from './console.js';
 import { isConnected } from './contract.js';
@@ -67,18 +67,22 @@ export function watchIdentity(node) {
   }
 }
 
-/** Logs a warning for each recorded line of the author's own files. Packages often draw a harmless number when they load. */
-export function warnOfFrozenValues() {
+/**
+ * Throws if a line of the author's own files has taken a random number or the node's identity, and warns if it has taken the time.
+ * Packages often draw a harmless number when they load.
+ */
+export function checkFrozenValues() {
   if (globalThis.Date === WatchedDate) globalThis.Date = EngineDate;
-  const warnings = new Set();
+  const [warnings, errors] = [new Set(), new Set()];
   for (const [stack, name] of calls) {
     const isLoadingPackage = stack.includes('at __require ');
     const frame = authored(stack).split('\n').find((line) => !line.includes('node_modules/'));
     const place = /([^(]+:\d+)\)?$/.exec(frame?.replace('    at ', '') ?? '')?.[1];
     if (place === undefined || isLoadingPackage) continue;
     const problem = name.startsWith('node.') ? 'is empty, because no node runs yet' : 'ran during the build, so all nodes have the same value';
-    warnings.add(`${place}: ${name} at the top level ${problem}; move it into node.on('init', ...)`);
+    (name.includes('Date') ? warnings : errors).add(`${place}: ${name} at the top level ${problem}; move it into node.on('init', ...)`);
   }
   for (const warning of warnings) log('warn', warning);
+  if (errors.size > 0) throw new Error([...errors].join('; '));
   calls.clear();
 }

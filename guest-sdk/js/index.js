@@ -14,8 +14,8 @@
  * object, `const state = node.state({ values: new Set() })`, which reports show and a hot swap passes on. `index.d.ts` lists the API.
  *
  * The top level of a module runs once, while the plugin is built, and what it makes is the same on every node:
- * whatever depends on this node, the time or random numbers belongs in `node.on('init', ...)`. A node logs a warning with
- * each top-level line that took a random number or the time.
+ * whatever depends on this node, the time or random numbers belongs in `node.on('init', ...)`. A node refuses to start
+ * if the top level has taken a random number or the node's name, and warns if it has taken the time.
  *
  * Set initial values in `init`, and start background work in `node.onStart(...)`. A hot swap repeats `init` without effects, loads
  * the state, and runs the start hook.
@@ -44,10 +44,8 @@
  *     const isContended = sometimes('two nodes add at the same time'); // at the top level, also `reachable`
  *     isContended(error.code === ErrorCode.PRECONDITION_FAILED); // in a handler
  *
- * `JSON.parse` rounds integers beyond 2^53. Where they matter, `message.text` has the body as it was written, and so has the
- * outcome of `node.call(dest, body, { asText: true })` and `seqKv.read(key, { asText: true })`:
- * `JSON.parse(text, (key, value, { source }) => ...)` shows each number's digits, and `JSON.rawJSON(digits)` in a body
- * writes them. `useExactNumbers()` does both for every number that needs it.
+ * A request with an integer that a double would alter gets error 12. After `useExactNumbers()`, such a number arrives as a
+ * `JSON.rawJSON` object. `message.text` has the body as it was written, and so has the outcome of a call with `{ asText: true }`.
  */
 export { always, reachable, sometimes, unreachable } from './assertions.js';
 export { DiskError, disk } from './disk.js';

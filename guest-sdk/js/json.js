@@ -2,7 +2,6 @@
 import { object } from './arguments.js';
 import { log } from './console.js';
 import { ErrorCode, RpcError } from './errors.js';
-import { captureStack, placesIn } from './places.js';
 
 /** Far deeper than the bodies of any protocol. Much deeper ones would not fit on the engine's stack. */
 const MAX_DEPTH = 544;
@@ -12,6 +11,9 @@ export const MAX_REQUEST_DEPTH = 512;
 
 /** Matches every text with a number that a double might alter. */
 const SUSPECT_NUMBER = /\d(?:[.eE]|\d{15})/g;
+
+/** Matches every text with a number that a double might round to another integer, or to infinity. */
+const LARGE_NUMBER = /\d(?:\d{15}|[eE]\+?\d{3})/g;
 
 /** The characters that the depth scan takes at once, which limits its memory. */
 const CHUNK_LENGTH = 16_384;
@@ -29,6 +31,9 @@ export const LARGE_STATE = 100_000;
 
 let keepsNumbers = false;
 
+/** A number that the plugin cannot receive without `useExactNumbers`. */
+export class InexactNumber extends RpcError {}
+
 /**
  * Makes the SDK parse a number that a double would alter, such as `9007199254740993`, `1e400` or `1.0`, as a
  * `JSON.rawJSON` object, which is written back unchanged. Applies to messages, services, the disk and migration.
@@ -39,17 +44,17 @@ export function useExactNumbers() {
 }
 
 /**
- * The value of a text from the host, which has checked that it is JSON. Throws when it is nested too deeply.
+ * The value of a text from the host, which has checked that it is JSON. Throws if it is nested too deeply, or an integer would change.
  * @param {string} text
  * @param {number} [maxDepth]
  * @returns {any}
  */
 export function parse(text, maxDepth = MAX_DEPTH) {
   if (text.length >= 2 * maxDepth && isTooDeep(text, maxDepth)) throw new RpcError(ErrorCode.MALFORMED_REQUEST, 'nested too deeply');
-  if (!keepsNumbers) return JSON.parse(text);
+  const pattern = keepsNumbers ? SUSPECT_NUMBER : LARGE_NUMBER;
   // The pattern is slow. If a body begins with its type, no number can come before the next colon.
-  SUSPECT_NUMBER.lastIndex = text.startsWith(TYPE_FIRST) ? text.indexOf(':', TYPE_FIRST.length) : 0;
-  return SUSPECT_NUMBER.test(text) ? JSON.parse(text, keepNumber) : JSON.parse(text);
+  pattern.lastIndex = text.startsWith(TYPE_FIRST) ? text.indexOf(':', TYPE_FIRST.length) : 0;
+  return pattern.test(text) ? JSON.parse(text, keepNumber) : JSON.parse(text);
 }
 
 /**
@@ -72,7 +77,9 @@ export function parseState(text, hasOnlyDoubles) {
  */
 function keepNumber(_key, value, { source } = {}) {
   if (typeof value !== 'number' || source === undefined || String(value) === source) return value;
-  return Number.isInteger(value) || !Number.isFinite(value) ? JSON.rawJSON(source) : value;
+  if (keepsNumbers) return Number.isInteger(value) || !Number.isFinite(value) ? JSON.rawJSON(source) : value;
+  if (Number.isFinite(value) && (value === 0 || /[.eE]/.test(source))) return value;
+  throw new InexactNumber(ErrorCode.MALFORMED_REQUEST, `JavaScript would change ${source.slice(0, 40)} to ${value}; send it as a string, or call useExactNumbers() in the plugin`);
 }
 
 /** The text of a value, with what `replacer` makes of its parts. */
@@ -82,49 +89,67 @@ export function stringify(value, replacer) {
   return text;
 }
 
-/** The searches for an emptied collection that may still find nothing. Many plugins send empty objects all the time. */
-let searchesLeft = 2000;
+/** Whether `JSON.stringify` has met a value whose entries it cannot see. */
+let hasMetCollection = false;
 
-/** @type {Set<string>} */
-const warnings = new Set();
+/** @type {(() => unknown[]) | undefined} The `toJSON` of maps and sets during `stringifyListing`. */
+let listing;
+
+const IteratorPrototype = Object.getPrototypeOf(Object.getPrototypeOf([].values()));
+
+// `JSON.stringify` asks each object for `toJSON`, so other values cost nothing. A plugin's own calls see no such method.
+for (const prototype of [Map.prototype, Set.prototype, IteratorPrototype]) {
+  Object.defineProperty(prototype, 'toJSON', {
+    configurable: true,
+    get() {
+      hasMetCollection = true;
+      return prototype === IteratorPrototype ? undefined : listing;
+    },
+    set(value) {
+      Object.defineProperty(this, 'toJSON', { value, configurable: true, writable: true });
+    },
+  });
+}
 
 /**
- * The text of a value that leaves the plugin. Warns of a `Map` or a `Set` that JSON writes as `{}`.
- * @param {unknown} value
- * @param {string} destination
- * @param {string} [origin] a stack that gives the place, if the author's code is no longer running
+ * Writes maps and sets as arrays at less than half the cost of a replacer, but misses one that a `toJSON` method returns.
+ * @param {unknown} state
  * @returns {string}
  */
-export function stringifyData(value, destination, origin = '') {
+export function stringifyListing(state) {
+  listing = /** @this {Iterable<unknown>} */ function toJSON() { return [...this]; };
+  try {
+    return stringify(state);
+  } finally {
+    listing = undefined;
+  }
+}
+
+/**
+ * The text of a value that leaves the plugin. Throws if it has a collection that JSON would write without its entries.
+ * @param {unknown} value
+ * @param {string} destination
+ * @returns {string}
+ */
+export function stringifyData(value, destination) {
+  hasMetCollection = false;
   const text = stringify(value);
-  if (searchesLeft > 0 && text.split('{}', 2).length > 1) {
-    searchesLeft -= 1 + (text.length >> 10);
-    const path = pathOfCollection(value);
-    const place = path && (placesIn(captureStack(12))[0] ?? placesIn(origin)[0]);
-    const type = /^\{"type":"([\w-]+)"/.exec(text)?.[1];
-    const warning = path && `${destination}${type ? ` of type ${type}` : ''}${place ? ` at ${place}` : ''} has ${path}, which JSON writes as {}; convert it with Object.fromEntries(map) or [...set]`;
-    const kind = warning?.replace(/`.*`/, '');
-    if (warning && !warnings.has(kind) && warnings.add(kind)) log('warn', warning);
-  }
-  return text;
+  if (!hasMetCollection) return text;
+  return stringify(value, (/** @type {string} */ key, /** @type {any} */ part) => {
+    const isIterator = Object.prototype.isPrototypeOf.call(IteratorPrototype, part);
+    const kind = isIterator ? 'an iterator' : part instanceof Map ? 'a Map' : part instanceof Set && 'a Set';
+    if (!kind || part.size === 0) return part;
+    const advice = kind === 'a Map' ? 'Object.fromEntries()' : 'Array.from()';
+    const problem = `${destination} has ${kind}${key && ` in \`${key}\``}, which JSON writes as {}; convert it with ${advice}`;
+    // A loop that retries a call often catches every error.
+    log('warn', problem);
+    throw new TypeError(problem);
+  });
 }
 
-/** @type {(value: any, key?: string) => string | undefined} Names the first collection whose entries JSON would drop. */
-function pathOfCollection(value, key = '') {
-  if (typeof value !== 'object' || value === null || value.toJSON) return undefined;
-  if (value instanceof Map || value instanceof Set) {
-    return value.size > 0 ? `a ${value instanceof Map ? 'Map' : 'Set'}${key && ` in \`${key.slice(1)}\``}` : undefined;
-  }
-  for (const name of Object.keys(value)) {
-    const path = pathOfCollection(value[name], `${key}.${name}`);
-    if (path) return path;
-  }
-  return undefined;
-}
-
-/** @type {(body: unknown, origin?: string) => string} The text of a message's body. */
-export function stringifyBody(body, origin) {
-  return stringifyData(object(body, 'the body of a message'), 'a message', origin);
+/** @type {(body: unknown) => string} The text of a message's body. */
+export function stringifyBody(body) {
+  return stringifyData(object(body, 'the body of a message'), 'a message');
 }
 
 /**

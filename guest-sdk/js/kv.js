@@ -1,7 +1,9 @@
 /** The key-value services. Keys and values are any JSON values. */
 import { outcomeOf } from './calls.js';
 import { kv } from './contract.js';
-import { stringify, stringifyData } from './json.js';
+import { stringifyData } from './json.js';
+
+const textOf = (value) => stringifyData(value, 'a value for a service');
 
 class Store {
   #name;
@@ -16,7 +18,7 @@ class Store {
    * @param {import('./calls.js').Waiting} [how]
    */
   read(key, how) {
-    return outcomeOf((timeoutMs) => kv.read(this.#name, stringify(key), timeoutMs), how);
+    return outcomeOf((timeoutMs) => kv.read(this.#name, textOf(key), timeoutMs), how);
   }
 
   /**
@@ -26,7 +28,7 @@ class Store {
    * @param {import('./calls.js').Waiting} [how]
    */
   write(key, value, how) {
-    return outcomeOf((timeoutMs) => kv.write(this.#name, stringify(key), stringifyData(value, 'a value for a service'), timeoutMs), how);
+    return outcomeOf((timeoutMs) => kv.write(this.#name, textOf(key), textOf(value), timeoutMs), how);
   }
 
   /**
@@ -38,7 +40,7 @@ class Store {
    * @param {import('./calls.js').Waiting & { create?: boolean }} [how]
    */
   cas(key, from, to, how = {}) {
-    const texts = [key, from, to].map((value) => stringifyData(value, 'a value for a service'));
+    const texts = [key, from, to].map(textOf);
     return outcomeOf((timeoutMs) => kv.cas(this.#name, ...texts, Boolean(how.create), timeoutMs), how);
   }
 }

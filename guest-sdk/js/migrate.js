@@ -7,7 +7,7 @@ import { withoutConverted } from './conversions.js';
 import { compareFields, fill, fillLoaded, isNearRoot, isRequiredBy } from './defaults.js';
 import { attach, attachedTo, describeLosses, lostNotes, notesOn, rawValues } from './fidelity.js';
 import { addedByInit, fieldsOf, nameOf, valueAt } from './fields.js';
-import { LARGE_STATE, parse, parseState, stringify } from './json.js';
+import { LARGE_STATE, parse, parseState, stringify, stringifyListing } from './json.js';
 import { afterInit, hasInit, hasStartHook, identify, isHandling, migration, runInit, runStartHooks } from './node.js';
 import { START, runAs } from './owner.js';
 import { decode, encode } from './state/text.js';
@@ -52,7 +52,7 @@ function serialize(notedInitFields) {
   const state = migration.save();
   let text;
   try {
-    text = stringifyQuickly(state);
+    text = stringifyListing(state);
   } catch (error) {
     // The engine names no path. A cycle is left to its message, because the walk could take very long.
     if (/bigint/i.test(error?.message)) {
@@ -266,19 +266,4 @@ function current(state, version) {
 /** JSON would write maps and sets as if they were empty. */
 function listed(_, value) {
   return value instanceof Map || value instanceof Set ? [...value] : value;
-}
-
-/**
- * Like `stringify(state, listed)` at less than half the cost, but it misses a map or a set that a `toJSON` method returns.
- * @param {unknown} state
- * @returns {string}
- */
-function stringifyQuickly(state) {
-  const prototypes = [Map.prototype, Set.prototype].filter((prototype) => !('toJSON' in prototype));
-  for (const prototype of prototypes) prototype.toJSON = function toJSON() { return [...this]; };
-  try {
-    return stringify(state);
-  } finally {
-    for (const prototype of prototypes) delete prototype.toJSON;
-  }
 }

@@ -61,7 +61,7 @@ export class Message {
 
   /** Answers with a body. */
   reply(body) {
-    const text = stringifyBody(body, handlers.get(this.body?.type)?.stack);
+    const text = stringifyBody(body);
     if (this.#request !== null) host.reply(this.#request, text);
   }
 

@@ -1,5 +1,5 @@
 """Modules are imported once, during the build, so a random number or a time that their top level takes is the same on every node
-and in every run. This module records where that happens, and each node logs those lines when it starts."""
+and in every run. This module records where that happens, and each node reports those lines when it starts."""
 
 import logging
 import random
@@ -18,8 +18,8 @@ _TIME = "the time"
 
 _shared_generator = getattr(random.random, "__self__", None)
 _is_seeded = False
-_lines: dict[str, str] = {}
-"""What was taken, by `file:line`."""
+_lines: dict[tuple[str, str], None] = {}
+"""Each `file:line` with what it has taken, in their order."""
 
 
 def _taken(function: object, frame: FrameType) -> str | None:
@@ -55,7 +55,7 @@ def _line(frame: FrameType | None) -> str | None:
 def record(taken: str, frame: FrameType) -> None:
     """Records that the code of this frame has taken a value during the build."""
     if line := _line(frame):
-        _lines.setdefault(line, taken)
+        _lines[line, taken] = None
 
 
 def _on_call(frame: FrameType, event: str, function: object) -> None:
@@ -73,9 +73,10 @@ def stop() -> None:
     sys.setprofile(None)
 
 
-def warnings() -> list[str]:
-    """A warning for each recorded line."""
+def problems(*, of_time: bool) -> list[str]:
+    """Describes the lines that have taken the time, or those that have taken another value."""
     return [
         f"{line}: the top level takes {taken} during the build, so all nodes have the same value; move it into `node.on_init`"
-        for line, taken in _lines.items()
+        for line, taken in _lines
+        if (taken == _TIME) == of_time
     ]

@@ -225,8 +225,10 @@ class Node:
     def _identify(self, context: types.Context) -> None:
         """Learns who it is."""
         declare()
-        for warning in frozen.warnings():
+        for warning in frozen.problems(of_time=True):
             logger.warning(warning)
+        if errors := frozen.problems(of_time=False):
+            raise Refused("; ".join(errors))
         self.id, self.ids, self.settings = context.node_id, context.node_ids, context.settings
         self.peers = [name for name in self.ids if name != self.id]
 

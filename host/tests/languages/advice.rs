@@ -574,14 +574,11 @@ fn the_log_shows_what_json_would_hide() {
     with_language("js", |_| {
         let mut project = Project::new("1", "js");
         let source = "import { node } from 'glomers';\nnode.on('echo', ({ body }) => {\n  console.log('%d of', 2, NaN, { a: undefined }, Promise.resolve(4));\n\
-            node.send('n0', { type: 'note', empty: new Set(), inner: [{ seen: new Map([[1, 2]]) }] });\n\
-            return { type: 'echo_ok', echo: body.echo };\n});\nnode.on('note', () => ({ type: 'note_ok', extra: new Set([1]) }));";
+            return { type: 'echo_ok', echo: body.echo };\n});";
         fs::write(project.directory.join("plugin.js"), source).unwrap();
         project.run("host test --time-limit 1", 0);
         let log = fs::read_to_string(project.directory.join("store/latest/node-logs/n0.log")).unwrap();
         assert!(log.matches("2 of NaN { a: undefined } Promise { 4 }").count() > 1, "{log}");
-        assert_eq!(log.matches("at plugin.js:4 has a Map in `inner.0.seen`").count(), 1, "{log}");
-        assert_eq!(log.matches("type note_ok at plugin.js:7 has a Set in `extra`").count(), 1, "{log}");
     });
 }
 

@@ -14,7 +14,7 @@ fn check(language: &Language) {
     let source = read_source("forgotten", language);
     let plugin = load_text(language, &source);
     let mut node: Driver = Driver::started(&plugin, &[]);
-    assert_eq!(node.take_warnings().to_lowercase().contains("peers"), language.name != "python");
+    assert_eq!(node.take_warnings().to_lowercase().contains("peers"), language.name == "go");
     node.try_swap(&plugin, false).unwrap();
     assert!(!node.take_warnings().contains("the swap reset"), "nothing has changed yet");
     for requests in [1, 500] {

@@ -1,6 +1,7 @@
 //! What is particular to JavaScript: promises of the SDK's own, an engine that was started before there was a node.
 
 mod depth;
+mod losses;
 
 use std::fs;
 use std::path::{Path, PathBuf};

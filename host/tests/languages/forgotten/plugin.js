@@ -4,7 +4,6 @@ let lostCount = 0, lostLast;
 const lostSeen = new Set();
 export const lostServer = new (class { counts = new Map(); })();
 
-const early = node.peers;
 const memo = {}; // glomers:cache
 let lock = Promise.resolve();
 let timer = null;
@@ -18,7 +17,7 @@ node.on('init', () => { incarnation = Math.random(); });
 node.onStart(() => { index = [...values]; });
 node.on('generate', () => {
   const id = node.id + values.size;
-  lostLast = id + lostCount++ + lostLast?.length + incarnation + early;
+  lostLast = id + lostCount++ + lostLast?.length + incarnation;
   lostSeen.add(id);
   lostServer.counts.set(id, 1);
   memo[id] = 1;

@@ -70,7 +70,6 @@ import itertools, uuid
 from os import getpid
 from glomers import node
 counter = itertools.count()
-uuid.uuid1()
 
 @node.handler("generate")
 async def generate(message):
