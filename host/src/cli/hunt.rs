@@ -24,7 +24,6 @@ use glomers_report::findings::{self, counted};
 use glomers_search::hunt::{Found, Shard, Tally};
 use glomers_search::skew;
 use glomers_simulator::Test;
-use glomers_simulator::nemesis;
 use glomers_simulator::nemesis::{Fault, Requirement, describe};
 use glomers_toolchains::from_here;
 
@@ -289,7 +288,7 @@ impl Printer<'_> {
             (Event::OtherShards(runs), _, Some(corpus)) if !is_quiet => {
                 format!("{} also records {} by other shards", corpus.display(), counted(runs as usize, "run"))
             }
-            (Event::SearchStarted, Some(faults), _) if !is_quiet && nemesis::is_empty(faults) => {
+            (Event::SearchStarted, Some(faults), _) if !is_quiet && faults.is_empty() => {
                 "hunting without faults; use --nemesis to choose some".to_owned()
             }
             (Event::SearchStarted, Some(faults), _) if !is_quiet => {

@@ -11,7 +11,7 @@ use glomers_campaign::trial::spec::{TestSpec, shell};
 use glomers_grading::list::{self, Challenge};
 use glomers_grading::{Solution, project};
 use glomers_protocol::{HOST, repository};
-use glomers_simulator::nemesis::plugins_mut;
+use glomers_simulator::nemesis::Faults;
 use glomers_toolchains::program::Variant;
 use glomers_toolchains::{from_here, is_project};
 
@@ -81,7 +81,7 @@ pub(super) fn choices(directory: &Path) -> Result<Vec<ProjectTest>> {
 /// Resolves the code and the invariants of an entry of `tests` in the directory of its `host.toml`.
 fn rebase(flags: &mut Arguments, directory: &Path) {
     let resolved = |path: &Path| dunce::canonicalize(directory.join(path)).ok();
-    let successors = flags.spec.nemesis.iter_mut().flat_map(plugins_mut);
+    let successors = flags.spec.nemesis.iter_mut().flat_map(Faults::plugins_mut);
     for plugin in flags.run.plugin.iter_mut().chain(successors) {
         if let Some(path) = resolved(plugin.as_ref()) {
             *plugin = as_argument(&path);

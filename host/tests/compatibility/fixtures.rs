@@ -60,7 +60,7 @@ impl Fixtures {
 
     /// Reads a text file, or its compressed form in a store.
     pub fn read(&self, name: &str) -> String {
-        String::from_utf8(host::report::store::file::read(&self.path(name)).expect(name)).unwrap()
+        String::from_utf8(glomers_report::store::file::read(&self.path(name)).expect(name)).unwrap()
     }
 
     pub fn json(&self, name: &str) -> serde_json::Value {

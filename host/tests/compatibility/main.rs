@@ -1,6 +1,5 @@
 //! Files, flags and Rust paths of earlier releases keep working. `README.md` describes the fixtures.
 
-mod adapters;
 #[cfg(unix)]
 mod challenges;
 mod continuations;

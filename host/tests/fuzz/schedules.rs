@@ -3,6 +3,8 @@
 use std::sync::{Arc, OnceLock};
 
 use bolero::check;
+use glomers_campaign::subject::plugin::PluginSubject;
+use glomers_campaign::trial::Trial;
 use glomers_campaign::trial::compare;
 use glomers_campaign::trial::scenario::{self, Header, PluginName, Scenario};
 use glomers_runtime::guest::{Cache, Level, Limits, Plugin, Sandbox};
@@ -14,7 +16,6 @@ use glomers_simulator::schedule::{Entry, Names, Schedule, Scripted};
 use glomers_simulator::simulated::Setup;
 use glomers_simulator::workload::{Definition, Flags, Options};
 use glomers_test_support::plugins::component;
-use host::trial::{Subject, Trial};
 
 use super::damage::{Input, damaged};
 
@@ -44,8 +45,15 @@ fn trial() -> Trial {
     let plugin = Plugin::load(&sandbox, &Cache::for_user(), &component("lin-kv")).expect("a plugin");
     std::mem::forget(sandbox);
     let name = PluginName { name: "lin-kv".to_owned(), hash: None };
-    let subject = Subject::Plugin { name, plugin: Box::new(plugin), successor: None, setup };
-    Trial::new(test, subject).expect("the options suit it")
+    let subject = PluginSubject {
+        name,
+        plugin,
+        successor: None,
+        setup,
+        swap_model: glomers_runtime::node::SwapModel::CURRENT,
+        optimizer: None,
+    };
+    Trial::new(test, Arc::new(subject)).expect("the options suit it")
 }
 
 /// The schedule in a text, or why there is none.

@@ -219,21 +219,28 @@ fn a_death_in_real_time_is_told_alike() {
 
 #[test]
 fn exceeding_the_memory_limit_is_a_typed_cause() {
+    use glomers_campaign::subject::plugin::PluginSubject;
     use glomers_campaign::trial::load;
     use glomers_campaign::trial::scenario::PluginName;
     use glomers_campaign::trial::spec::TestSpec;
     use glomers_runtime::guest::TrapCause;
     use glomers_simulator::random::Seed;
     use glomers_simulator::workload::Definition;
-    use host::trial::Subject;
 
     let spec: TestSpec =
         "--node-count 1 --max-memory 1MiB --rate 100 --awkward-values large".parse().unwrap();
     let path = glomers_test_support::plugins::plugins().join("saboteur.wasm");
-    let plugin = Box::new(load::plugin(&path, &load::read(&path).unwrap(), 1).unwrap());
+    let plugin = load::plugin(&path, &load::read(&path).unwrap(), 1).unwrap();
     let name = PluginName { name: "saboteur".to_owned(), hash: None };
-    let subject = Subject::Plugin { name, plugin, successor: None, setup: spec.setup() };
-    let trial = spec.trial(spec.test(Definition::BuiltIn("g-set"), Seed(1)).unwrap(), subject).unwrap();
+    let subject = std::sync::Arc::new(PluginSubject {
+        name,
+        plugin,
+        successor: None,
+        setup: spec.setup(),
+        swap_model: glomers_runtime::node::SwapModel::CURRENT,
+        optimizer: None,
+    });
+    let trial = spec.trial_on(spec.test(Definition::BuiltIn("g-set"), Seed(1)).unwrap(), subject).unwrap();
     let run = trial.run(Seed(1), &mut |_| {}).run;
     assert!(
         run.crash_by(TrapCause::MemoryLimit).is_some() && run.crash_by(TrapCause::EventTimeout).is_none()

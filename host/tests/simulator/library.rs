@@ -7,7 +7,7 @@ mod installed;
 use glomers_test_support::host_executable;
 use glomers_test_support::plugins::plugins;
 use glomers_test_support::runs::test;
-use host::search::simulation::{Simulation, SimulationError};
+use host::{Simulation, SimulationError};
 
 const FLAGS: &str = "-w broadcast --node-count 1 --time-limit 2 --rate 30";
 const BUG: &str = "--set fault=lose";

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::sync::LazyLock;
 
+use glomers_campaign::subject::plugin::PluginSubject;
 use glomers_campaign::trial::load;
 use glomers_campaign::trial::scenario::PluginName;
 use glomers_campaign::trial::spec::TestSpec;
@@ -11,7 +12,6 @@ use glomers_simulator::random::Seed;
 use glomers_simulator::workload::Definition;
 use glomers_test_support::runs::{Finished, test};
 use glomers_test_support::{host_executable, scratch, unstable};
-use host::trial::Subject;
 
 fn file(letter: char) -> String {
     static FOLDER: LazyLock<PathBuf> = LazyLock::new(|| {
@@ -38,15 +38,17 @@ fn sweep(workload: &'static str, successor: char, seeds: u64) -> (usize, usize) 
         file(successor)
     );
     let spec: TestSpec = flags.parse().unwrap();
-    let plugin = |letter| Box::new(load::plugin("unstable".as_ref(), &unstable::version(letter), 3).unwrap());
+    let plugin = |letter| load::plugin("unstable".as_ref(), &unstable::version(letter), 3).unwrap();
     let name = PluginName { name: "unstable".to_owned(), hash: None };
-    let subject = Subject::Plugin {
+    let subject = std::sync::Arc::new(PluginSubject {
         name,
         plugin: plugin('A'),
         successor: Some(plugin(successor)),
         setup: spec.setup(),
-    };
-    let trial = spec.trial(spec.test(Definition::BuiltIn(workload), Seed(1)).unwrap(), subject).unwrap();
+        swap_model: glomers_runtime::node::SwapModel::CURRENT,
+        optimizer: None,
+    });
+    let trial = spec.trial_on(spec.test(Definition::BuiltIn(workload), Seed(1)).unwrap(), subject).unwrap();
     let (mut failures, mut rollbacks) = (0, 0);
     for seed in 1..=seeds {
         let results = trial.run(Seed(seed), &mut |_| {}).results;

@@ -52,14 +52,6 @@ const MAX_FAILOVER: Duration = Duration::from_secs(60);
 /// above it, most runs take their length from the shorter time, and only a few from the longer time.
 const SLOW_FAILOVER_RATIO: u64 = 4;
 
-/// Adds a hunt's default options to `spec`, and returns the trial for the hunt. `build` creates a trial from
-/// a spec.
-pub(crate) fn apply(spec: &mut TestSpec, build: impl FnOnce(&TestSpec) -> Result<Trial>) -> Result<Trial> {
-    add_flags(spec);
-    let trial = build(spec)?;
-    choose(spec, trial, &Files)
-}
-
 /// Adds the defaults that do not depend on the subject.
 pub(crate) fn add_flags(spec: &mut TestSpec) {
     spec.strict.get_or_insert(Strict::Answers);
@@ -160,8 +152,10 @@ fn measure_failover(trial: &Trial, crash: Option<Fault>) -> Option<Duration> {
     test.given_up = trial.test.given_up.clone();
     (test.variation.measures_failover, test.liveness.recovery_time_ns) =
         (true, MAX_FAILOVER.as_nanos() as u64);
-    let journal = trial.subject.run(&test, &mut |_| {}).run.journal;
-    journal.has_segments().then(|| Duration::from_millis(journal.failover_ns.div_ceil(100_000_000) * 100))
+    let run = trial.subject.run(&test, &mut |_| {}).run;
+    run.journal
+        .has_segments()
+        .then(|| Duration::from_millis(run.measured.failover_ns.div_ceil(100_000_000) * 100))
 }
 
 /// Runs a short test to detect whether the nodes write to their disk.

@@ -7,7 +7,6 @@
 
 mod checks;
 pub mod code_coverage;
-pub mod compat;
 pub mod confirmation;
 pub mod conversation;
 mod corpus;

@@ -7,7 +7,7 @@
 use std::ops::Range;
 
 use glomers_simulator::Test;
-use glomers_simulator::nemesis::{Action, Nemesis};
+use glomers_simulator::nemesis::{FaultAction, Nemesis};
 use glomers_simulator::network::Links;
 use glomers_simulator::random::Seed;
 
@@ -110,10 +110,10 @@ fn cuts(test: &Test, seed: Seed) -> Vec<Cut> {
     let mut cuts: Vec<Cut> = Vec::new();
     for (at_ns, action) in plan.take_while(|(at_ns, _)| *at_ns < test.time_limit_ns) {
         match (action, cuts.last_mut()) {
-            (Action::StartPartition(_, links), _) => {
+            (FaultAction::StartPartition(_, links), _) => {
                 cuts.push(Cut { from: seconds(at_ns), until: None, links })
             }
-            (Action::StopPartition, Some(cut)) => cut.until = Some(seconds(at_ns)),
+            (FaultAction::StopPartition, Some(cut)) => cut.until = Some(seconds(at_ns)),
             _ => {}
         }
     }

@@ -383,7 +383,7 @@ impl RunSummary {
             reach: Reach::of(&test, &run),
             events: run.events,
             operations: run.history.requests().count() as u64,
-            visits: run.journal.visits,
+            visits: run.measured.visits,
             is_judged: results.aborted.is_none()
                 && results.workload.valid != Valid::Unknown
                 && has_invariants_judged,

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use glomers_checker::checker::Problem;
 use glomers_simulator::Test;
-use glomers_simulator::nemesis::{Action, Skew};
+use glomers_simulator::nemesis::{FaultAction, Skew};
 use glomers_simulator::schedule::Entry;
 
 use crate::shrink::Candidate;
@@ -27,7 +27,7 @@ pub(crate) fn largest_ms(entries: &[Entry], nodes: usize) -> u64 {
 
 fn skews(entry: &Entry) -> Option<&[(usize, Skew)]> {
     let Entry::Fault(fault) = entry else { return None };
-    if let Action::StartSkew(skews) = &fault.action { Some(skews) } else { None }
+    if let FaultAction::StartSkew(skews) = &fault.action { Some(skews) } else { None }
 }
 
 /// Returns the smallest difference between wall clocks with which the candidate was seen to show `problem`, in
@@ -38,7 +38,7 @@ pub fn needed_ms(runner: &dyn Runner, candidate: &Candidate, problem: &Problem) 
         let mut scaled = candidate.clone();
         for entry in &mut scaled.entries {
             if let Entry::Fault(fault) = entry
-                && let Action::StartSkew(skews) = &mut fault.action
+                && let FaultAction::StartSkew(skews) = &mut fault.action
             {
                 for (_, Skew { offset_ms, .. }) in skews {
                     *offset_ms =

@@ -15,7 +15,7 @@ use std::sync::Arc;
 
 use glomers_checker::checker::{Anomaly, Problem};
 use glomers_report::why::{Jump, Point, Why};
-use glomers_simulator::nemesis::{self, Faults};
+use glomers_simulator::nemesis::Faults;
 use glomers_simulator::random::Seed;
 use glomers_simulator::schedule::{self, Entry, Schedule, Scripted};
 use glomers_simulator::{Run, Test};
@@ -88,7 +88,7 @@ struct Sample {
 /// fail less often than the original run.
 pub fn faults_of(test: &Test, entries: &[Entry]) -> Option<Faults> {
     let faults = schedule::faults(entries);
-    (nemesis::is_empty(&test.faults) && !nemesis::is_empty(&faults)).then_some(faults)
+    (test.faults.is_empty() && !faults.is_empty()).then_some(faults)
 }
 
 impl<'a> Prospects<'a> {

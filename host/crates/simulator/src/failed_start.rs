@@ -24,7 +24,7 @@ pub fn has_early_crash(run: &Run) -> bool {
 
 /// Whether the run's early crash is a violation.
 pub(crate) fn is_crash(run: &Run) -> bool {
-    run.observed().starts_in_other_run && has_early_crash(run)
+    run.observed.starts_in_other_run && has_early_crash(run)
 }
 
 /// Whether the nodes failed to start, and neither the network nor a delay of the test can explain that. In
@@ -32,7 +32,7 @@ pub(crate) fn is_crash(run: &Run) -> bool {
 pub fn is_own_fault(test: &Test, run: &Run, is_simulated: bool) -> bool {
     match run.aborted.as_ref().filter(|_| is_simulated).map(|aborted| &aborted.failure) {
         Some(Failure::Unanswered { .. } | Failure::Refused { .. } | Failure::Answered { .. }) => {
-            run.observed().server.is_none()
+            run.observed.server.is_none()
                 && run.journal.server_messages() == 0
                 && test.variation.slow_timers.is_empty()
         }
@@ -43,11 +43,11 @@ pub fn is_own_fault(test: &Test, run: &Run, is_simulated: bool) -> bool {
 /// After an early crash, asks `starts` about the same test with other seeds, and records the answer.
 pub fn try_other_seeds(test: &Test, run: &mut Run, mut starts: impl FnMut(&Test) -> bool) {
     // A server's start, an endless loop and a full memory each take seconds.
-    let is_slow = run.observed().server.is_some()
+    let is_slow = run.observed.server.is_some()
         || [TrapCause::EventTimeout, TrapCause::MemoryLimit].iter().any(|it| run.crash_by(*it).is_some());
     if test.variation.model.counts_early_crashes() && has_early_crash(run) && !is_slow {
         let runs = (MAX_STARTS / test.options.nodes.len()).clamp(MIN_RUNS, MAX_RUNS) as u64;
-        run.observed_mut().starts_in_other_run =
+        run.observed.starts_in_other_run =
             (1..=runs).any(|seed| starts(&Test { seed: Seed(seed), script: None, ..test.clone() }));
     }
 }

@@ -7,7 +7,6 @@
 
 mod clients;
 pub mod cluster;
-pub mod compat;
 pub mod decisions;
 pub mod disks;
 pub mod failed_start;
@@ -63,16 +62,17 @@ use self::inspection::{Breach, Inspection};
 use self::journal::{Journal, MessageId};
 use self::liveness::{Liveness, Recovery};
 use self::log::Log;
-use self::nemesis::{Episode, Faults};
+use self::nemesis::{FaultEpisode, Faults};
 use self::network::Latency;
 use self::offence::Offence;
 use self::operator::Declaration;
-use self::outcome::{Limitation, LocalRefusal};
+use self::outcome::{Limitation, LocalRefusal, Observations};
 use self::random::Seed;
 use self::schedule::{Entry, Operation, Scripted};
 use self::strategies::{MessageLoops, Strategies, Variation};
 use crate::workload::Invocation;
 
+pub use self::outcome::Measurements;
 pub use self::readiness::Aborted;
 pub use self::run::live;
 #[doc(hidden)]
@@ -267,12 +267,15 @@ pub struct Run {
     pub recovery: Option<Recovery>,
     /// The operator actions and settings that the nodes declared.
     pub declaration: Declaration,
+    /// The data that searches and reports read.
+    pub measured: Measurements,
+    pub(crate) observed: Observations,
 }
 
 impl Run {
     /// The first crash with this cause.
     pub fn crash_by(&self, cause: TrapCause) -> Option<&Crash> {
-        self.crashes.get(self.observed().crash_causes.iter().position(|other| *other == Some(cause))?)
+        self.crashes.get(self.observed.crash_causes.iter().position(|other| *other == Some(cause))?)
     }
 
     /// Marks a failed run as aborted if a limitation of the simulator may be the cause. Returns whether it
@@ -282,8 +285,8 @@ impl Run {
         // If any operation succeeded, the cluster does not depend on the missing localhost service.
         let has_served =
             self.history.completed().any(|(_, end)| end.kind == glomers_checker::history::Kind::Ok);
-        let mut refusal = self.observed_mut().local_refusal.take_if(|_| !has_served);
-        let is_misconfigured = self.observed().is_misconfigured;
+        let mut refusal = self.observed.local_refusal.take_if(|_| !has_served);
+        let is_misconfigured = self.observed.is_misconfigured;
         // A refused connection is only a possible cause, so it must not replace one that the run has
         // established.
         let has_refusal = refusal.is_some();
@@ -302,7 +305,7 @@ impl Run {
             node,
             reason: format!("{reason}. The run then failed, which that may explain. {advice}"),
         });
-        let Some(Limitation { node, reason }) = self.observed_mut().limitation.take().or(refusal) else {
+        let Some(Limitation { node, reason }) = self.observed.limitation.take().or(refusal) else {
             return has_refusal;
         };
         let earlier = self.aborted.as_ref().map(|aborted| (aborted.reason(), &aborted.details));
@@ -337,13 +340,13 @@ impl Run {
         let mut faults = self.decided.iter().filter_map(move |entry| match entry {
             Entry::Fault(fault) if fault.from_ns < load_ended_ns => {
                 let until_ns = fault.until_ns.filter(|until_ns| *until_ns < load_ended_ns);
-                Some(Episode { until_ns, ..fault.clone() })
+                Some(FaultEpisode { until_ns, ..fault.clone() })
             }
             _ => None,
         });
         let mut next_fault = faults.next();
         // Final reads that a repetition replaced no longer have `is_final`, but are not part of the load.
-        let end = self.observed().repetition.map_or(usize::MAX, |repetition| repetition.first_final);
+        let end = self.observed.repetition.map_or(usize::MAX, |repetition| repetition.first_final);
         let mut operations =
             self.history.requests().filter(move |op| !op.is_final && op.index < end).peekable();
         let middle = std::iter::from_fn(move || {

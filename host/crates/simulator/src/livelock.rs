@@ -9,7 +9,7 @@ use crate::{Run, Test};
 
 /// Whether long message chains were slowed down, so that the run's schedule needs `--message-loops slow`.
 pub fn was_slowed(run: &Run) -> bool {
-    run.observed().delayed > 0
+    run.observed.delayed > 0
 }
 
 /// The length of the load in nanoseconds, if a budget of events ended it before the time limit.
@@ -33,10 +33,9 @@ pub fn why_unfinished(test: &Test, run: &Run) -> Option<String> {
         Some(aborted) if matches!(aborted.failure, Failure::Storm { .. }) => {
             (aborted.sentence(), aborted.details.first())
         }
-        _ if run.events >= test.max_events => (
-            format!("the run reached the limit of {} events", test.max_events),
-            run.observed().cycle.as_ref(),
-        ),
+        _ if run.events >= test.max_events => {
+            (format!("the run reached the limit of {} events", test.max_events), run.observed.cycle.as_ref())
+        }
         _ => return None,
     };
     Some(detail.iter().fold(reason, |reason, detail| format!("{reason}; {detail}")))
@@ -45,11 +44,11 @@ pub fn why_unfinished(test: &Test, run: &Run) -> Option<String> {
 /// A warning that the simulator slowed down long message chains, if it did.
 pub(crate) fn warning(run: &Run) -> Option<Finding> {
     was_slowed(run).then(|| {
-        let cycle = run.observed().cycle.as_ref().map(|cycle| format!("; {cycle}")).unwrap_or_default();
+        let cycle = run.observed.cycle.as_ref().map(|cycle| format!("; {cycle}")).unwrap_or_default();
         let text = format!(
             "messages kept causing each other without a timer, as in a livelock{cycle}. The simulator delayed {} of them; \
              `--message-loops allow` turns that off",
-            run.observed().delayed
+            run.observed.delayed
         );
         Finding::overall(Anomaly::Flood, text)
     })

@@ -104,7 +104,7 @@ pub(crate) struct Repetition {
 
 /// The warning that the final reads were right only when they were repeated.
 pub(crate) fn lateness(run: &Run) -> Option<Finding> {
-    let repetition = run.observed().repetition.filter(|repetition| repetition.accepted.is_some())?;
+    let repetition = run.observed.repetition.filter(|repetition| repetition.accepted.is_some())?;
     let (first, last) =
         (run.history.op(repetition.first_final)?, run.history.outline(run.history.len() - 1)?);
     let text = format!(
@@ -121,7 +121,7 @@ pub(crate) fn pile_up(run: &Run) -> Option<String> {
     Some(format!(
         "the nodes made more and more calls that got no reply, as when each one is repeated for ever; \
          the liveness check therefore waited only {} s",
-        run.observed().pile_up_ns? / 1_000_000_000
+        run.observed.pile_up_ns? / 1_000_000_000
     ))
 }
 

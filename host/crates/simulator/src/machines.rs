@@ -4,7 +4,7 @@
 use std::net::SocketAddrV4;
 
 use crate::cluster::Delivery;
-use crate::nemesis::Fault;
+use crate::nemesis::FileDamage;
 
 /// The ports of a node's machine.
 #[derive(Debug)]
@@ -84,7 +84,7 @@ pub trait Machines {
 
     /// Damages one file of a stopped node. Returns a description of the damage, or `None` if the node has no
     /// file.
-    fn damage_file(&mut self, node: usize, fault: Fault, seed: u64) -> Option<String>;
+    fn damage_file(&mut self, node: usize, damage: FileDamage, seed: u64) -> Option<String>;
 
     /// The ports of each node, if they are known.
     fn ports(&self) -> Vec<Ports> {

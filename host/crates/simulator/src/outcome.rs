@@ -1,24 +1,14 @@
-//! The data that the event loop collects about a run besides its history and its messages. These types are
-//! internal, so they can gain fields. `compat::run` stores them in the released [`Run`](crate::Run).
+//! The data that the event loop collects about a run besides its history and its messages.
 
 use std::collections::BTreeMap;
 
 use glomers_protocol::interface::TrapCause;
 
 use crate::inspection::visits::Visit;
-use crate::journal::{MessageId, Note};
+use crate::journal::MessageId;
 use crate::liveness::Repetition;
 use crate::rejection::Rejections;
-use crate::schedule::Decision;
 use crate::server_profile::ServerProfile;
-
-/// The results of a run for which the released `Run` has no field, or only a field of a released type.
-pub(crate) struct Outcome {
-    pub observed: Observations,
-    pub measured: Measurements,
-    /// The entries of the run's schedule, except for the operations of the load.
-    pub decisions: Vec<Decision>,
-}
 
 /// The evidence from which a verdict and its causes are derived.
 #[derive(Debug, Default)]
@@ -86,15 +76,17 @@ pub(crate) struct OutsideRequest {
     pub reply: Option<MessageId>,
 }
 
-/// The data that searches and reports read. The fields of [`Journal`](crate::journal::Journal) with the same
-/// names publish and document them.
+/// The data that searches and reports read.
 #[derive(Default)]
-pub(crate) struct Measurements {
+pub struct Measurements {
+    /// The coverage points that the run reached during its load, if it measured coverage.
     pub visits: Vec<Visit>,
+    /// The node and the start time of each scheduling delay, if the run followed a schedule.
     pub turns: Vec<(usize, u64)>,
+    /// The node and the start time of each disk sync, if the run followed a schedule.
     pub syncs: Vec<(usize, u64)>,
+    /// The cluster's failover time, if the run measured it.
     pub failover_ns: u64,
-    pub notes: Vec<Note>,
 }
 
 #[derive(Debug)]

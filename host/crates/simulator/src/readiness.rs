@@ -183,7 +183,7 @@ impl Failure {
     /// Describes the failure of the node named `node`.
     pub fn told_of(&self, node: &str) -> String {
         match self {
-            Failure::Unanswered { cause, .. } if cause.is_of_server() => format!("{node} {cause}"),
+            Failure::Unanswered { cause: cause @ Cause::Server(_), .. } => format!("{node} {cause}"),
             Failure::Unanswered { request, within_s, cause, .. } => {
                 format!("{node} did not reply to {request} within {within_s} s: {cause}")
             }
@@ -226,7 +226,7 @@ impl Failure {
     /// Lines that suggest a fix and list the other affected nodes.
     pub fn advice(&self) -> Vec<String> {
         match self {
-            Failure::Unanswered { cause, others, .. } if cause.is_of_server() => {
+            Failure::Unanswered { cause: Cause::Server(_), others, .. } => {
                 Vec::from_iter(also(others, "did not become ready"))
             }
             Failure::Unanswered { cause, others, .. } => {

@@ -131,10 +131,11 @@ impl Results {
         let results = match &run.aborted {
             Some(aborted) if is_crash(run) => judged.into_crashed(aborted),
             Some(aborted) => judged.into_aborted(aborted),
-            None => causes::explain(judged, &test.options.nodes, run)
-                .with_failed_calls(run.observed().failed_calls),
+            None => {
+                causes::explain(judged, &test.options.nodes, run).with_failed_calls(run.observed.failed_calls)
+            }
         };
-        results.with_pile_up(run).with_server_evidence(&run.observed().server_evidence)
+        results.with_pile_up(run).with_server_evidence(&run.observed.server_evidence)
     }
 
     /// Notes below the most serious violation that the liveness check did not wait for the whole recovery time.
@@ -344,7 +345,7 @@ impl Exceptions {
                 None => exceptions.push(Exception { count: 1, class: text.to_string(), example: op.index }),
             }
         }
-        Exceptions { exceptions, has_failed_calls: run.observed().failed_calls > 0, valid: true }
+        Exceptions { exceptions, has_failed_calls: run.observed.failed_calls > 0, valid: true }
     }
 
     /// One finding for each kind of exception, which quotes the first reply that caused it.

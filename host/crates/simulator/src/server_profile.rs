@@ -71,7 +71,7 @@ pub fn measure_refusals(test: &Test, run: impl FnOnce(&Test) -> Option<Run>) {
     let run = run(&without_faults(test));
     // Do not cache an aborted run: a start may fail for lack of memory, and succeed the next time.
     let run = run.filter(|run| run.aborted.is_none() && !test.given_up.load(Relaxed));
-    if let Some(profile) = run.and_then(|mut run| run.observed_mut().server.take()) {
+    if let Some(profile) = run.and_then(|mut run| run.observed.server.take()) {
         known.insert(configuration(test), profile.refusals);
     }
 }

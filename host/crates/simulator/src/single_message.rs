@@ -68,7 +68,7 @@ struct Sent {
 
 /// The coverage of a run in which a single message failed.
 pub fn coverage(run: &Run) -> Option<&Coverage> {
-    run.observed().single_message.as_ref()
+    run.observed.single_message.as_ref()
 }
 
 /// Returns `test` with its target, if it needs one. `simulate` runs a test without checking it.

@@ -174,21 +174,6 @@ pub enum Delay {
     SyncLatency,
 }
 
-/// Sets the delays that end with the faults. It is not a method, because [`Variation`] is released API.
-pub fn set_transient_delays(variation: &mut Variation, delays: &[Delay]) {
-    variation.transient_delays = delays.to_vec();
-}
-
-/// Marks a run of `host shell`. It is not a method, because [`Variation`] is released API.
-pub fn set_shell(variation: &mut Variation, is_shell: bool) {
-    variation.is_shell = is_shell;
-}
-
-/// Whether [`set_shell`] has marked the run.
-pub fn is_shell(variation: &Variation) -> bool {
-    variation.is_shell
-}
-
 /// A run ends once it has taken `events`, and its nodes have sent more than `messages` to each other and to
 /// services.
 #[doc(hidden)]
@@ -273,7 +258,7 @@ pub struct Variation {
     /// Nodes whose timers are late, each with the factor by which its waits are longer.
     pub slow_timers: Vec<(String, u32)>,
     /// The delays that end with the faults.
-    pub(crate) transient_delays: Vec<Delay>,
+    pub transient_delays: Vec<Delay>,
     /// Whether requests carry scattered integers in place of consecutive keys and values.
     #[doc(hidden)]
     pub scatters_values: bool,
@@ -304,7 +289,7 @@ pub struct Variation {
     /// Whether the run ends with the [check of saved states](crate::inspection::state_check).
     pub(crate) checks_state: bool,
     /// Whether a user chose the operations and faults in `host shell`.
-    pub(crate) is_shell: bool,
+    pub is_shell: bool,
     /// The points at which other seeds take over the rounds, in order of time.
     #[doc(hidden)]
     pub branches: Vec<Branch>,

@@ -36,7 +36,8 @@ pub struct Versions {
     pub initial: Vec<(String, Version)>,
     /// The plugin that an upgrade installs.
     pub upgrade: Option<Version>,
-    pub(crate) builds: Builds,
+    /// The plugins that `swap-to` entries refer to.
+    pub builds: Builds,
 }
 
 /// The plugins that `swap-to` entries refer to. Clones share the list, so it can grow during a live run.
@@ -44,11 +45,6 @@ pub struct Versions {
 pub struct Builds(Arc<Mutex<Vec<Version>>>);
 
 impl Builds {
-    /// The builds of a run. This is not a method of [`Versions`], which is released API.
-    pub fn of(versions: &Versions) -> &Builds {
-        &versions.builds
-    }
-
     /// Appends a build, and returns its number.
     pub fn push(&self, version: Version) -> usize {
         let mut list = self.lock();

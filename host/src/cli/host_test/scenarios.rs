@@ -16,7 +16,7 @@ use glomers_checker::checker::{Anomaly, Problem, Valid};
 use glomers_protocol::{HOST, json};
 use glomers_report::{findings, store};
 use glomers_simulator::Test;
-use glomers_simulator::nemesis::{Action, Episode};
+use glomers_simulator::nemesis::{FaultAction, FaultEpisode};
 use glomers_simulator::random::Seed;
 use glomers_simulator::schedule::{Entry, Operation};
 use glomers_toolchains::program::is_program;
@@ -352,17 +352,18 @@ fn warn_unused_entries(scenario: &Scenario, test: &Test, outcome: &Outcome) {
             Entry::Operation(Operation { at_ns, .. }) if !is_late(*at_ns) => {
                 ": its worker was busy until the load ended"
             }
-            Entry::Operation(Operation { at_ns: from_ns, .. }) | Entry::Fault(Episode { from_ns, .. })
+            Entry::Operation(Operation { at_ns: from_ns, .. })
+            | Entry::Fault(FaultEpisode { from_ns, .. })
                 if is_late(*from_ns) =>
             {
                 ": the load had ended by then; see --time-limit"
             }
-            Entry::Fault(Episode { action: Action::Swap(_), .. }) => {
+            Entry::Fault(FaultEpisode { action: FaultAction::Swap(_), .. }) => {
                 ": there is no plugin to swap to; add `--nemesis swap=FILE` to `test`"
             }
-            Entry::Fault(Episode { action: Action::Upgrade(_) | Action::Rollback(_), .. }) => {
-                ": there is no second plugin; add `--nemesis upgrade=FILE` to `test`"
-            }
+            Entry::Fault(FaultEpisode {
+                action: FaultAction::Upgrade(_) | FaultAction::Rollback(_), ..
+            }) => ": there is no second plugin; add `--nemesis upgrade=FILE` to `test`",
             Entry::Crash { .. } => ", or only a partial one: no such crash had that many unsynced writes",
             _ => "",
         };

@@ -18,7 +18,7 @@ use glomers_simulator::Test;
 use glomers_simulator::cluster::{Cluster, Delivery, Output, SwapIncident, Written};
 use glomers_simulator::disks::SimulatedDisk;
 use glomers_simulator::log::Log;
-use glomers_simulator::nemesis::{Action, Episode, Skew};
+use glomers_simulator::nemesis::{FaultAction, FaultEpisode, Skew};
 use glomers_simulator::network::Links;
 use glomers_simulator::random::Seed;
 use glomers_simulator::results::Results;
@@ -92,10 +92,10 @@ impl Sweep {
         let cut = Links::such_that(self.test.options.nodes.len(), |src, dest| (src == 0) != (dest == 0));
         for (from_ms, until_ms) in [(100, 550), (700, 950)] {
             let (from_ns, until_ns) = (from_ms * 1_000_000, Some(until_ms * 1_000_000));
-            self.entries.push(Entry::Fault(Episode {
+            self.entries.push(Entry::Fault(FaultEpisode {
                 from_ns,
                 until_ns,
-                action: Action::StartPartition(None, cut.clone()),
+                action: FaultAction::StartPartition(None, cut.clone()),
             }));
         }
         // This workload has no final phase, so its run would end before a lost call has timed out and been retried.
@@ -141,7 +141,7 @@ impl Sweep {
 
     fn with(&self, swaps: &[Event]) -> Test {
         let swap = |&(from_ns, node): &Event| {
-            Entry::Fault(Episode { from_ns, until_ns: None, action: Action::Swap(node) })
+            Entry::Fault(FaultEpisode { from_ns, until_ns: None, action: FaultAction::Swap(node) })
         };
         let entries = self.entries.iter().cloned().chain(swaps.iter().map(swap)).collect();
         let mut test = self.test.clone();

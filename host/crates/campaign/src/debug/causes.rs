@@ -13,7 +13,6 @@ use glomers_search::why::necessity::{self, Fault, Necessity};
 use glomers_search::why::order::{self, Event, Order};
 use glomers_search::why::replays::Replays;
 use glomers_simulator::journal::Note;
-use glomers_simulator::nemesis::FaultEpisode;
 use glomers_simulator::schedule::Entry;
 use glomers_simulator::{Test, notes_of_entries};
 
@@ -166,7 +165,7 @@ fn describe_fault(failing: &Candidate, track: &Track, notes: &[Option<Note>], fa
     };
     match (&failing.entries[place], &notes[place]) {
         (Entry::Fault(fault), _) => {
-            let planned = FaultEpisode::from_released(fault).span(track.nodes());
+            let planned = fault.span(track.nodes());
             // Prefer the recorded fault to the planned one, because the recording also says which data the
             // disks lost.
             let recorded = track.recording.faults.iter().find(|span| {

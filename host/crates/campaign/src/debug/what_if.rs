@@ -56,8 +56,7 @@ pub fn variant(track: &Track, run: &Candidate, at_ns: i64, what_if: &WhatIf) -> 
         WhatIf::Fault(action, lasts_ns) => {
             let from_ns = moment_after(run, at_ns)?;
             let until_ns = lasts_ns.map(|lasts_ns| from_ns.saturating_add(lasts_ns));
-            entries
-                .push(Entry::Fault(FaultEpisode { from_ns, until_ns, action: action.clone() }.to_released()));
+            entries.push(Entry::Fault(FaultEpisode { from_ns, until_ns, action: action.clone() }));
         }
         WhatIf::Heal => {
             if end_faults(&mut entries, moment_after(run, at_ns)?, |_| true) == 0 {
@@ -134,8 +133,7 @@ fn end_faults(entries: &mut [Entry], at_ns: u64, is_meant: impl Fn(&FaultAction)
     for entry in entries {
         let Entry::Fault(fault) = entry else { continue };
         let lasts = fault.from_ns < at_ns && fault.until_ns.is_none_or(|until_ns| until_ns > at_ns);
-        let action = FaultAction::from_released(&fault.action);
-        if lasts && action.end().is_some() && is_meant(&action) {
+        if lasts && fault.action.end().is_some() && is_meant(&fault.action) {
             fault.until_ns = Some(at_ns);
             ended += 1;
         }

@@ -15,7 +15,7 @@ use glomers_checker::checker::{Anomaly, Checked};
 use glomers_checker::history::{Contacts, History, Kind, Op, Value, read_histories};
 use glomers_checker::input::{self, memory};
 use glomers_report::store::{self, edn};
-use glomers_simulator::workload::NAMES;
+use glomers_simulator::workload::Descriptor;
 
 pub(super) const LOG: &str = "jepsen.log";
 pub(super) const HISTORY_TEXT: &str = "history.txt";
@@ -64,7 +64,7 @@ impl MaelstromRun {
             None if options.contains_key("bin") => "lin-kv",
             None => parent.filter(|_| find(&folder, edn::RESULTS).is_some())?,
         };
-        let workload = NAMES.contains(&workload).then(|| workload.to_owned())?;
+        let workload = Descriptor::names().any(|name| name == workload).then(|| workload.to_owned())?;
         Some(MaelstromRun { results: results(&folder).unwrap_or_default(), folder, workload, options })
     }
 

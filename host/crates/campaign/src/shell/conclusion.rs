@@ -15,7 +15,7 @@ use glomers_report::store;
 use glomers_simulator::Run;
 use glomers_simulator::live::Live;
 use glomers_simulator::schedule::{Entry, Names};
-use glomers_simulator::versions::{Builds, Version};
+use glomers_simulator::versions::Version;
 use glomers_simulator::workload::Workload;
 use glomers_toolchains::from_here;
 use tempfile::NamedTempFile;
@@ -99,7 +99,7 @@ impl Session<'_, '_> {
 }
 
 fn builds_of(plan: &Plan) -> Vec<Version> {
-    Builds::of(&plan.trial.test.variation.versions).to_vec()
+    plan.trial.test.variation.versions.builds.to_vec()
 }
 
 fn replay_plan(shell: &Shell, plan: &Plan, scenario: &[u8]) -> Result<Plan> {

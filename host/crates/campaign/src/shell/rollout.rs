@@ -7,7 +7,7 @@ use glomers_runtime::guest::{is_interpreted, producers};
 use glomers_runtime::node::Otherwise;
 use glomers_simulator::live::News;
 use glomers_simulator::nemesis::{FaultAction, SwapMode, SwapOrder, Targets};
-use glomers_simulator::versions::{Builds, Version};
+use glomers_simulator::versions::Version;
 
 use super::session::Session;
 
@@ -40,7 +40,7 @@ impl Session<'_, '_> {
         if nodes.len() == self.shell.nodes.len() {
             self.sources.latest.clone_from(&build);
         }
-        let number = Builds::of(&self.plan.trial.test.variation.versions).push(build.clone());
+        let number = self.plan.trial.test.variation.versions.builds.push(build.clone());
         let running: Vec<_> = nodes.iter().copied().filter(|node| self.live.is_running(*node)).collect();
         let may_refuse = mode == SwapMode::Plain && self.plan.spec.setup().otherwise == Otherwise::Refuse;
         let unchecked = (may_refuse && nodes.len() > 1 && !running.is_empty())

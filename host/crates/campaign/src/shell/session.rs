@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Result, ensure};
 use glomers_protocol::excerpt;
 use glomers_simulator::nemesis::{FaultAction, SwapMode};
-use glomers_simulator::versions::{Builds, Version};
+use glomers_simulator::versions::Version;
 use glomers_simulator::workload::none;
 use glomers_simulator::{Test, live::Live};
 
@@ -61,7 +61,7 @@ impl<'s, 't> Session<'s, 't> {
         sources: &'s mut Sources,
         console: &'s mut dyn Console,
     ) -> Session<'s, 't> {
-        Builds::of(&plan.trial.test.variation.versions).push(sources.latest.clone());
+        plan.trial.test.variation.versions.builds.push(sources.latest.clone());
         let rollout = Rollout::complete(sources.latest.clone(), shell.nodes.len());
         let (reporter, clock) = (Reporter::default(), Instant::now());
         Session { shell, plan, live, sources, console, reporter, rollout, clock, sequel: None }

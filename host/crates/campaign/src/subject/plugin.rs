@@ -10,8 +10,6 @@ use glomers_simulator::Test;
 use glomers_simulator::cluster::Cluster;
 use glomers_simulator::inspection::budget::Allowance;
 use glomers_simulator::simulated::{Setup, SimulatedCluster, set_run_model, set_swap_model};
-use glomers_simulator::strategies::is_shell;
-use glomers_simulator::versions::Builds;
 use glomers_toolchains::coverage::{self, Probes};
 
 use super::{Capabilities, Optimizer, Source, Subject};
@@ -91,7 +89,7 @@ impl PluginSubject {
     }
 
     fn with_optimizer(self, test: &Test) -> PluginSubject {
-        let builds = Builds::of(&test.variation.versions).to_vec();
+        let builds = test.variation.versions.builds.to_vec();
         let others = self.other_plugins(test).chain(builds.iter().map(|build| &build.plugin));
         let optimizer = Optimizer::of_plugins([&self.plugin].into_iter().chain(others));
         PluginSubject { optimizer: optimizer.map(Arc::new), ..self }
@@ -121,7 +119,7 @@ impl Subject for PluginSubject {
         setup.settings.extend_from_slice(&test.variation.settings);
         let mut cluster = SimulatedCluster::new(&self.plugin, nodes.len(), setup, test.seed);
         set_run_model(&mut cluster, test);
-        if self.successor.is_some() || is_shell(&test.variation) {
+        if self.successor.is_some() || test.variation.is_shell {
             set_swap_model(&mut cluster, self.swap_model);
         }
         Box::new(

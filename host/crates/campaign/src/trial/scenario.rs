@@ -14,7 +14,6 @@ use glomers_simulator::nemesis::FaultAction;
 use glomers_simulator::results::Results;
 use glomers_simulator::run_model::RunModel;
 use glomers_simulator::schedule::{Entry, Names, Schedule, complaint};
-use glomers_simulator::versions::Builds;
 use glomers_simulator::workload::Workload;
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
@@ -208,8 +207,8 @@ impl Scenario {
 
 fn with_known_build(entry: Entry, test: &Test) -> Result<Entry, String> {
     if let Entry::Fault(fault) = &entry
-        && let FaultAction::SwapTo(_, order) = FaultAction::from_released(&fault.action)
-        && Builds::of(&test.variation.versions).get(order.build).is_none()
+        && let FaultAction::SwapTo(_, order) = &fault.action
+        && test.variation.versions.builds.get(order.build).is_none()
     {
         return Err(format!(
             "there is no build {}; it counts the --build flags of `test` from 1",

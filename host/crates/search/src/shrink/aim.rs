@@ -72,7 +72,7 @@ impl Numbering {
         }
         let messages = candidate.entries.iter().filter(|entry| matches!(entry, Entry::Message(_)));
         let sent = run.journal.counted(messages.filter_map(|entry| Some(place(&candidate.test, entry)?.0)));
-        for (kind, times) in [(TURN, &run.journal.turns), (SYNC, &run.journal.syncs)] {
+        for (kind, times) in [(TURN, &run.measured.turns), (SYNC, &run.measured.syncs)] {
             for &(node, time_ns) in times {
                 let time_ns = time_ns as i64 - run.load_began_ns as i64;
                 let fingerprints = numbering.sent.entry(own_link(&candidate.test, node, kind)).or_default();

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 
 use glomers_simulator::Run;
 use glomers_simulator::journal::{Happening, MessageId};
-use glomers_simulator::nemesis::{Action, Episode};
+use glomers_simulator::nemesis::{FaultAction, FaultEpisode};
 use glomers_simulator::network::DropReason;
 use glomers_simulator::schedule::{Entry, Fate, Message, MessageName};
 
@@ -32,7 +32,7 @@ impl Candidate {
         Some(replaced)
     }
 
-    fn dropped_by(&self, fault: &Episode, run: &Run) -> Vec<MessageName> {
+    fn dropped_by(&self, fault: &FaultEpisode, run: &Run) -> Vec<MessageName> {
         let (journal, nodes) = (&run.journal, &self.test.options.nodes);
         let node = |name: &str| nodes.iter().position(|node| node == name);
         let lasts = |time_ns: u64| {
@@ -40,11 +40,11 @@ impl Candidate {
             (fault.from_ns..=fault.until_ns.unwrap_or(u64::MAX)).contains(&since_load_ns)
         };
         let is_cause = |name: &MessageName, reason: &str| match &fault.action {
-            Action::StartPartition(_, cut) => {
+            FaultAction::StartPartition(_, cut) => {
                 reason == DropReason::Partition.as_str()
                     && cut.contains(name.src as usize, name.dest as usize)
             }
-            Action::Kill(targets) => {
+            FaultAction::Kill(targets) => {
                 reason == DropReason::Down.as_str() && targets.nodes.contains(&(name.dest as usize))
             }
             _ => false,

@@ -2,7 +2,7 @@
 //! anomaly.
 
 use glomers_simulator::disks::Kept;
-use glomers_simulator::nemesis::{Action, Episode, Skew, Targets};
+use glomers_simulator::nemesis::{FaultAction, FaultEpisode, Skew, Targets};
 use glomers_simulator::network::{Distribution, Latency, Links};
 use glomers_simulator::schedule::{Entry, Fate, Message, MessageName, Operation};
 use glomers_simulator::strategies::Variation;
@@ -123,7 +123,7 @@ impl Candidate {
                     })
                 }
                 Entry::Fault(fault) => {
-                    Entry::Fault(Episode { action: without_target(&fault.action, gone, left)?, ..fault })
+                    Entry::Fault(FaultEpisode { action: without_target(&fault.action, gone, left)?, ..fault })
                 }
             })
         });
@@ -171,18 +171,19 @@ impl Candidate {
             return Vec::new();
         }
         let mut actions = vec![fault.action.clone()];
-        if let Action::StartPartition(_, cut) = &fault.action {
+        if let FaultAction::StartPartition(_, cut) = &fault.action {
             let count = self.test.options.nodes.len();
             let half = |is_wanted: fn(usize, usize) -> bool| {
                 let cut =
                     Links::such_that(count, |src, dest| is_wanted(src, dest) && cut.contains(src, dest));
-                Action::StartPartition(None, cut)
+                FaultAction::StartPartition(None, cut)
             };
             actions.extend([half(|src, dest| src < dest), half(|src, dest| src > dest)]);
         }
-        let with = |action: Action| {
+        let with = |action: FaultAction| {
             let mut simpler = self.clone();
-            simpler.entries[place] = Entry::Fault(Episode { from_ns: first_ns, action, ..fault.clone() });
+            simpler.entries[place] =
+                Entry::Fault(FaultEpisode { from_ns: first_ns, action, ..fault.clone() });
             simpler
         };
         actions.into_iter().map(with).collect()
@@ -191,9 +192,9 @@ impl Candidate {
     /// The variants in which the fault at `place` spares one of its nodes or links.
     pub(super) fn with_smaller_fault(&self, place: usize) -> Vec<Candidate> {
         let Some(Entry::Fault(fault)) = self.entries.get(place) else { return Vec::new() };
-        let with = |action: Action| {
+        let with = |action: FaultAction| {
             let mut simpler = self.clone();
-            simpler.entries[place] = Entry::Fault(Episode { action, ..fault.clone() });
+            simpler.entries[place] = Entry::Fault(FaultEpisode { action, ..fault.clone() });
             simpler
         };
         smaller_actions(&fault.action).into_iter().map(with).collect()
@@ -314,7 +315,7 @@ impl Candidate {
 }
 
 /// Adapts a fault to a cluster without the node `gone`. Returns `None` if it affects no other node.
-fn without_target(action: &Action, gone: usize, left: usize) -> Option<Action> {
+fn without_target(action: &FaultAction, gone: usize, left: usize) -> Option<FaultAction> {
     let place = |place: usize| (place != gone).then(|| place - usize::from(place > gone));
     let targets = |targets: &Targets| {
         let nodes: Vec<_> = targets.nodes.iter().filter_map(|node| place(*node)).collect();
@@ -324,23 +325,23 @@ fn without_target(action: &Action, gone: usize, left: usize) -> Option<Action> {
         return Some(action.hitting(targets(hit)?));
     }
     Some(match action {
-        Action::StartPartition(_, cut) => {
+        FaultAction::StartPartition(_, cut) => {
             let was = |place: usize| place + usize::from(place >= gone);
             let cut = Links::such_that(left, |src, dest| cut.contains(was(src), was(dest)));
             cut.destinations().next()?;
-            Action::StartPartition(None, cut)
+            FaultAction::StartPartition(None, cut)
         }
-        Action::StartSkew(skews) => {
+        FaultAction::StartSkew(skews) => {
             let left: Vec<_> = skews.iter().filter_map(|(node, skew)| Some((place(*node)?, *skew))).collect();
-            (!left.is_empty()).then_some(Action::StartSkew(left))?
+            (!left.is_empty()).then_some(FaultAction::StartSkew(left))?
         }
-        Action::Swap(node) => Action::Swap(place(*node)?),
+        FaultAction::Swap(node) => FaultAction::Swap(place(*node)?),
         other => other.clone(),
     })
 }
 
 /// The variants of a fault that each spare one node, reconnect one pair of nodes, or skew clocks less.
-fn smaller_actions(action: &Action) -> Vec<Action> {
+fn smaller_actions(action: &FaultAction) -> Vec<FaultAction> {
     if let Some(targets) = action.hit() {
         let all = (0..targets.nodes.len()).filter(|_| targets.nodes.len() > 1);
         let without = |spared| {
@@ -351,18 +352,18 @@ fn smaller_actions(action: &Action) -> Vec<Action> {
         return all.map(without).collect();
     }
     match action {
-        Action::StartPartition(_, cut) => {
+        FaultAction::StartPartition(_, cut) => {
             let links: Vec<_> = cut.pairs().collect();
             let without = |(src, dest): (usize, usize)| {
                 let mut fewer = cut.clone();
                 fewer.remove(src, dest);
                 fewer.remove(dest, src);
-                Action::StartPartition(None, fewer)
+                FaultAction::StartPartition(None, fewer)
             };
             let pairs = links.iter().filter(|(src, dest)| src < dest || !links.contains(&(*dest, *src)));
             pairs.filter(|_| links.len() > 2).map(|link| without(*link)).collect()
         }
-        Action::StartSkew(skews) => {
+        FaultAction::StartSkew(skews) => {
             let without = |spared: usize| [&skews[..spared], &skews[spared + 1..]].concat();
             let with =
                 |change: fn(Skew) -> Skew| skews.iter().map(|&(node, skew)| (node, change(skew))).collect();
@@ -371,7 +372,7 @@ fn smaller_actions(action: &Action) -> Vec<Action> {
                 with(|skew| Skew { offset_ms: skew.offset_ms / 2, ..skew }),
             ];
             let all = (0..skews.len()).filter(|_| skews.len() > 1).map(without).chain(weaker);
-            all.filter(|smaller| smaller != skews).map(Action::StartSkew).collect()
+            all.filter(|smaller| smaller != skews).map(FaultAction::StartSkew).collect()
         }
         _ => Vec::new(),
     }

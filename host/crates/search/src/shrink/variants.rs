@@ -2,7 +2,7 @@
 //! minimum: an entry only puts a node into its role, or only makes a message go out at the right time. With
 //! other nodes in the roles, or with another operation in its place, it is not needed.
 
-use glomers_simulator::nemesis::{Action, Episode, Targets};
+use glomers_simulator::nemesis::{FaultAction, FaultEpisode, Targets};
 use glomers_simulator::network::Links;
 use glomers_simulator::random::Stream;
 use glomers_simulator::schedule::Entry;
@@ -133,14 +133,14 @@ fn exchange(entry: &mut Entry, [one, other]: [usize; 2], count: usize) {
             message.name.src = partner(message.name.src as usize) as u32;
             message.name.dest = partner(message.name.dest as usize) as u32;
         }
-        Entry::Fault(Episode { action: Action::StartPartition(_, cut), .. }) => {
+        Entry::Fault(FaultEpisode { action: FaultAction::StartPartition(_, cut), .. }) => {
             *cut = Links::such_that(count, |src, dest| cut.contains(partner(src), partner(dest)));
         }
-        Entry::Fault(Episode { action: Action::StartSkew(skews), .. }) => {
+        Entry::Fault(FaultEpisode { action: FaultAction::StartSkew(skews), .. }) => {
             skews.iter_mut().for_each(|(node, _)| *node = partner(*node));
         }
-        Entry::Fault(Episode { action: Action::Swap(node), .. }) => *node = partner(*node),
-        Entry::Fault(Episode { action, .. }) => {
+        Entry::Fault(FaultEpisode { action: FaultAction::Swap(node), .. }) => *node = partner(*node),
+        Entry::Fault(FaultEpisode { action, .. }) => {
             let Some(Targets { share, nodes }) = action.hit() else { return };
             let mut nodes: Vec<usize> = nodes.iter().copied().map(partner).collect();
             nodes.sort_unstable();

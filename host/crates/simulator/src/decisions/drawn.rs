@@ -14,7 +14,7 @@ use super::{Next, Odds, Passage, clocks};
 use crate::Test;
 use crate::disks::Kept;
 use crate::journal::MessageId;
-use crate::nemesis::{CallFailure, FaultAction, Nemesis, Operator};
+use crate::nemesis::{CallFailure, Nemesis, Operator};
 use crate::network::{Latency, Links};
 use crate::random::{Probability, Seed, Stream, uniform};
 use crate::single_message::MessageFault;
@@ -208,10 +208,6 @@ impl Drawn {
         let torn_after =
             is_torn.then(|| f64::from(self.streams.tears[node].random_range(0..1000_u32)) / 1000.0);
         Kept { writes, torn_after }
-    }
-
-    pub fn next_fault(&mut self) -> Option<(u64, FaultAction)> {
-        self.nemesis.next_action()
     }
 
     #[inline]

@@ -20,7 +20,6 @@ use glomers_services::{self as services, Choices};
 use rand::Rng;
 use rustc_hash::FxHashMap;
 
-use self::adversary::Ambush;
 use self::drawn::Drawn;
 use self::planner::{Fork, Observation, Planner, Step, Steps};
 use self::script::Script;
@@ -30,7 +29,7 @@ use super::journal::MessageId;
 use super::nemesis::{CallFailure, Fault, FaultAction, Faults, Nemesis, Outage};
 use super::network::{Chance, Latency, Links, Odds, Passage};
 use super::random::{Probability, Seed};
-use super::schedule::{self, Decision, Entry, Flaw, MessageFate, MessageName};
+use super::schedule::{self, Entry, Fate, Flaw, Message, MessageName};
 use crate::workload::{Draws, Invocation};
 
 /// Makes the choices of a run, and records them for its schedule.
@@ -54,7 +53,7 @@ pub struct Decisions {
     disks: Vec<(u32, u32)>,
     /// The reply that a service is about to give.
     reply: Reply,
-    noted: Vec<Decision>,
+    noted: Vec<Entry>,
 }
 
 /// A reply of a service, and what the service has chosen for it so far.
@@ -64,7 +63,7 @@ struct Reply {
     service: usize,
     name: Option<MessageName>,
     choices: usize,
-    fate: MessageFate,
+    fate: Fate,
 }
 
 /// A message that rounds will deliver late, or may deliver a second time.
@@ -180,25 +179,25 @@ impl Decisions {
 
     /// Returns the recorded decisions that differ from the defaults, except operations and faults. Also
     /// returns the indexes of the schedule's unused entries.
-    pub(crate) fn finish(mut self) -> (Vec<Decision>, Vec<usize>) {
+    pub(crate) fn finish(mut self) -> (Vec<Entry>, Vec<usize>) {
         // A message that was delivered normally needs no entry.
         self.noted
-            .retain(|noted| !matches!(noted, Decision::Message(_, fate) if *fate == MessageFate::default()));
+            .retain(|noted| !matches!(noted, Entry::Message(message) if message.fate == Fate::default()));
         (self.noted, self.script.map(Script::into_unused).unwrap_or_default())
     }
 
     /// The decisions so far, except operations and faults.
-    pub(crate) fn noted(&self) -> &[Decision] {
+    pub(crate) fn noted(&self) -> &[Entry] {
         &self.noted
     }
 
     /// The recorded delivery decisions of the message that was just sent. Appends an entry for it if there is
     /// none.
-    fn noted_fate(&mut self, name: MessageName) -> &mut MessageFate {
-        if !matches!(self.noted.last(), Some(Decision::Message(last, _)) if *last == name) {
-            self.noted.push(Decision::Message(name, MessageFate::default()));
+    fn noted_fate(&mut self, name: MessageName) -> &mut Fate {
+        if !matches!(self.noted.last(), Some(Entry::Message(last)) if last.name == name) {
+            self.noted.push(Entry::Message(Message { name, fate: Fate::default() }));
         }
-        let Some(Decision::Message(_, fate)) = self.noted.last_mut() else {
+        let Some(Entry::Message(Message { fate, .. })) = self.noted.last_mut() else {
             unreachable!("it is noted by now")
         };
         fate
@@ -247,7 +246,7 @@ impl Decisions {
 
     /// Records the latency of a held message, or of the copy of a repeated one.
     pub(crate) fn note_delivery(&mut self, deferral: Deferral, latency_ms: u64) {
-        let Decision::Message(_, fate) = &mut self.noted[deferral.entry] else {
+        let Entry::Message(Message { fate, .. }) = &mut self.noted[deferral.entry] else {
             unreachable!("a deferral refers to a message")
         };
         let latency = if deferral.is_held { &mut fate.latency_ms } else { &mut fate.again_ms };
@@ -261,7 +260,7 @@ impl Decisions {
             None => self.drawn.start_after_ns(mean_ns),
         };
         if after_ns > 0 {
-            self.noted.push(Decision::Other(Entry::Start { node, after_ns }));
+            self.noted.push(Entry::Start { node, after_ns });
         }
         after_ns
     }
@@ -274,8 +273,7 @@ impl Decisions {
             None => (self.drawn.one_way_cuts(nodes, cut), self.drawn.slow_links(nodes, slow)),
         };
         for (links, flaw) in [(&cut, Flaw::Cut), (&slow, Flaw::Slow)] {
-            self.noted
-                .extend(links.pairs().map(|(src, dest)| Decision::Other(Entry::Link { src, dest, flaw })));
+            self.noted.extend(links.pairs().map(|(src, dest)| Entry::Link { src, dest, flaw }));
         }
         (cut, slow)
     }
@@ -303,11 +301,6 @@ impl Decisions {
         next
     }
 
-    /// The nemesis's next action, with its time in nanoseconds since the load began.
-    pub(crate) fn next_action(&mut self) -> Option<(u64, FaultAction)> {
-        self.ask(Drawn::next_fault, Script::next_fault)
-    }
-
     /// Stops the adversary from delaying messages.
     pub(crate) fn end_adversary(&mut self) {
         self.drawn.adversary.disable();
@@ -333,18 +326,6 @@ impl Decisions {
         order
     }
 
-    /// Shows the adversary a message from `src` to a node or a client. Returns the fault that it triggers, if
-    /// any.
-    pub(crate) fn ambush(
-        &mut self,
-        now_ns: u64,
-        src: usize,
-        dest: Option<usize>,
-        shape: u64,
-    ) -> Option<Ambush> {
-        self.drawn.adversary.observe_message(now_ns, src, dest, shape)
-    }
-
     /// The time until which the schedule decides all faults, in nanoseconds since the load began.
     pub fn scripted_until_ns(&self) -> u64 {
         match (&self.script, self.fork) {
@@ -360,7 +341,7 @@ impl Decisions {
         let after_ns =
             self.ask(|drawn| drawn.turn_after_ns(node, mean_ns), |script| script.turn_after_ns(node, nth));
         if after_ns > 0 {
-            self.noted.push(Decision::Other(Entry::Turn { node, nth, after_ns }));
+            self.noted.push(Entry::Turn { node, nth, after_ns });
         }
         after_ns
     }
@@ -374,7 +355,7 @@ impl Decisions {
             |script| script.sync_after_ms(node, nth).unwrap_or(default_ms),
         );
         if after_ms != default_ms {
-            self.noted.push(Decision::Other(Entry::Sync { node, nth, after_ms }));
+            self.noted.push(Entry::Sync { node, nth, after_ms });
         }
         after_ms
     }
@@ -385,7 +366,7 @@ impl Decisions {
         let nth = self.disks[node].1;
         let kept = self.ask(|drawn| drawn.kept(node, unsynced), |script| script.kept(node, nth, unsynced));
         if kept != Kept::default() {
-            self.noted.push(Decision::Other(Entry::Crash { node, nth, kept: kept.clone() }));
+            self.noted.push(Entry::Crash { node, nth, kept: kept.clone() });
         }
         kept
     }
@@ -438,8 +419,8 @@ impl Chance for Decisions {
         // down.
         if self.reply.name == Some(name) {
             let fate = std::mem::take(&mut self.reply).fate;
-            if fate != MessageFate::default() {
-                self.noted.push(Decision::Message(name, fate));
+            if fate != Fate::default() {
+                self.noted.push(Entry::Message(Message { name, fate }));
             }
         }
     }
@@ -512,7 +493,7 @@ mod tests {
         let version = decisions.version(0..=1000);
         // The reply is sent, but `passage` is never called for it.
         decisions.sent(seq_kv);
-        let (noted, _) = decisions.into_noted();
+        let (noted, _) = decisions.finish();
         let [Entry::Message(schedule::Message { name, fate })] = &noted[..] else { panic!("{noted:?}") };
         assert_eq!((name.src, name.dest, name.nth, fate.versions_back), (2, 0, 1, 1000 - version));
     }

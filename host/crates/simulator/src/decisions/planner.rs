@@ -94,7 +94,7 @@ pub(super) fn advance(
 
 impl Planner for Nemesis {
     fn observe(&mut self, _: u64, observation: Observation, steps: &mut Steps) {
-        advance(observation, steps, || self.next_action());
+        advance(observation, steps, || self.next());
     }
 
     fn fork(&mut self, fork: &Fork) {

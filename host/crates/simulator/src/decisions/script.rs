@@ -11,7 +11,7 @@ use super::{Next, Passage};
 use crate::disks::Kept;
 use crate::nemesis::{CallFailure, FaultAction, FaultEpisode, Faults};
 use crate::network::Links;
-use crate::schedule::{Entry, Flaw, MessageFate, MessageName, Operation, Schedule};
+use crate::schedule::{Entry, Fate, Flaw, MessageName, Operation, Schedule};
 
 /// A schedule, indexed for lookup during a run.
 #[derive(Debug)]
@@ -29,7 +29,7 @@ pub(super) struct Script {
     faults: VecDeque<(Moment, Decided<FaultAction>)>,
     /// The fault action that the run loop is waiting for, with its time.
     awaited_fault: Option<Decided<(u64, FaultAction)>>,
-    messages: FxHashMap<MessageName, Decided<MessageFate>>,
+    messages: FxHashMap<MessageName, Decided<Fate>>,
     turns: FxHashMap<(usize, u32), Decided<u64>>,
     syncs: FxHashMap<(usize, u32), Decided<u64>>,
     crashes: FxHashMap<(usize, u32), Decided<Kept>>,
@@ -77,7 +77,6 @@ impl Script {
                     script.operations.push_back(Decided { entry, answer: operation });
                 }
                 Entry::Fault(fault) => {
-                    let fault = FaultEpisode::from_released(&fault);
                     let lacks_plugin = match fault.action {
                         FaultAction::Swap(_) | FaultAction::SwapBack(_) => faults.successor().is_none(),
                         FaultAction::Upgrade(_) | FaultAction::Rollback(_) => faults.upgrade().is_none(),
@@ -94,8 +93,7 @@ impl Script {
                         .extend(all.map(|(at_ns, answer)| (moment(at_ns), Decided { entry, answer })));
                 }
                 Entry::Message(message) => {
-                    let answer = MessageFate::from_released(&message.fate);
-                    script.messages.insert(message.name, Decided { entry, answer });
+                    script.messages.insert(message.name, Decided { entry, answer: message.fate });
                 }
                 Entry::Turn { node, nth, after_ns } => {
                     script.turns.insert((node, nth), Decided { entry, answer: after_ns });
@@ -118,10 +116,9 @@ impl Script {
     /// A stop action ends all faults of its kind. Where another such fault must last longer, this replaces
     /// the action with one that ends only its own fault.
     fn end_singly(&mut self, schedule: &Schedule) {
-        let mut lasting: Vec<(usize, FaultEpisode)> = Vec::new();
+        let mut lasting: Vec<(usize, &FaultEpisode)> = Vec::new();
         for ((at_ns, _), Decided { entry, answer }) in &mut self.faults {
             let Entry::Fault(fault) = &schedule.entries[*entry] else { continue };
-            let fault = FaultEpisode::from_released(fault);
             if answer.faults_begun() >= 0 {
                 lasting.extend(answer.end().map(|_| (*entry, fault)));
                 continue;
@@ -129,7 +126,7 @@ impl Script {
             lasting.retain(|(begun, _)| begun != entry);
             let lasts_longer = |other: &FaultEpisode| other.until_ns.is_none_or(|until_ns| until_ns > *at_ns);
             if lasting.iter().any(|(_, other)| answer.ends(&other.action) && lasts_longer(other)) {
-                *answer = FaultAction::End(Box::new(fault.action));
+                *answer = FaultAction::End(Box::new(fault.action.clone()));
             }
         }
     }
@@ -213,8 +210,8 @@ impl Script {
 
     pub fn passage(&mut self, name: Option<MessageName>, default_ms: u64) -> Passage {
         match self.fate(name) {
-            Some(MessageFate { is_lost: true, .. }) => Passage::Lost,
-            Some(MessageFate { latency_ms, again_ms, .. }) => {
+            Some(Fate { is_lost: true, .. }) => Passage::Lost,
+            Some(Fate { latency_ms, again_ms, .. }) => {
                 Passage::Arrives { after_ms: latency_ms.unwrap_or(default_ms), again_after_ms: *again_ms }
             }
             None => Passage::Arrives { after_ms: default_ms, again_after_ms: None },
@@ -250,7 +247,7 @@ impl Script {
         answer.clone()
     }
 
-    fn fate(&mut self, name: Option<MessageName>) -> Option<&MessageFate> {
+    fn fate(&mut self, name: Option<MessageName>) -> Option<&Fate> {
         take(&mut self.is_used, self.messages.get(&name?))
     }
 }
@@ -290,8 +287,7 @@ mod tests {
 
     #[test]
     fn faults_that_end_at_the_same_time_end_in_the_order_in_which_they_began() {
-        let fault =
-            |from_ns, action| Entry::Fault(FaultEpisode { from_ns, until_ns: Some(9), action }.to_released());
+        let fault = |from_ns, action| Entry::Fault(FaultEpisode { from_ns, until_ns: Some(9), action });
         let pause = || FaultAction::Pause(Targets { share: None, nodes: vec![0] });
         let entries = vec![fault(8, pause()), fault(2, FaultAction::StartLoss(LOSS))];
         let mut script = script(entries);
@@ -304,7 +300,7 @@ mod tests {
     fn a_fault_ends_alone_if_others_of_its_kind_are_to_last() {
         let hit = |node| Targets { share: None, nodes: vec![node] };
         let fault = |from_ns, until_ns, action: &FaultAction| {
-            Entry::Fault(FaultEpisode { from_ns, until_ns, action: action.clone() }.to_released())
+            Entry::Fault(FaultEpisode { from_ns, until_ns, action: action.clone() })
         };
         let [kill, wipe, pause] =
             [FaultAction::Kill(hit(0)), FaultAction::Wipe(hit(1)), FaultAction::Pause(hit(2))];

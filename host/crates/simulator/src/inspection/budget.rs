@@ -26,13 +26,13 @@ impl Allowance {
 /// Limits the states that `test` records. The end of the run is recorded only with `earlier`, a run of the
 /// same test, which shows where that end is.
 pub fn limit_states(test: &mut Test, allowance: Allowance, earlier: Option<&Run>) {
-    let turns = earlier.map_or(&[][..], |run| &run.observed().live_turns);
+    let turns = earlier.map_or(&[][..], |run| &run.observed.live_turns);
     test.variation.state_budget = Some(StateBudget::new(allowance, turns));
 }
 
 /// Whether the recording of a run lacks some states.
 pub fn has_omitted_states(run: &Run) -> bool {
-    run.observed().has_omitted_states
+    run.observed.has_omitted_states
 }
 
 /// The bytes that a run may still inspect.

@@ -39,7 +39,7 @@ pub fn without_keys(warning: &str) -> String {
 }
 
 pub(crate) fn findings(run: &Run) -> impl Iterator<Item = Finding> {
-    run.observed().state_warnings.iter().map(|text| Finding {
+    run.observed.state_warnings.iter().map(|text| Finding {
         which: Some(UNSAVABLE_STATE.to_owned()),
         ..Finding::overall(Anomaly::SwapRefused, text.clone())
     })

@@ -16,9 +16,7 @@ use glomers_protocol::{Names, is_client, json, kind};
 use glomers_traffic::segment::Segment;
 use smol_str::SmolStr;
 
-use crate::inspection::visits::Visit;
 use crate::network::DropReason;
-use crate::outcome::Observations;
 
 pub use counts::{Counts, NetStats};
 pub use note::Note;
@@ -45,22 +43,7 @@ pub struct Journal {
     clients: Counts,
     servers: Counts,
     has_segments: bool,
-    /// The run's observations, which `compat::run` stores here. It also fills the released fields below.
-    pub(crate) observed: Observations,
-    /// The coverage points that the run reached during its load, if it measured coverage.
-    #[doc(hidden)]
-    pub visits: Vec<Visit>,
-    /// The node and the start time of each scheduling delay, if the run followed a schedule.
-    #[doc(hidden)]
-    pub turns: Vec<(usize, u64)>,
-    /// The node and the start time of each disk sync, if the run followed a schedule.
-    #[doc(hidden)]
-    pub syncs: Vec<(usize, u64)>,
-    /// The cluster's failover time, if the run measured it.
-    #[doc(hidden)]
-    pub failover_ns: u64,
     /// The events of the run's timeline other than operations, faults and messages.
-    #[doc(hidden)]
     pub notes: Vec<Note>,
 }
 

@@ -4,15 +4,12 @@ use std::fmt;
 use std::str::FromStr;
 
 use super::Fault;
-use crate::compat;
 
 /// A set of faults, with the plugins for swaps and upgrades. Its text form is a comma-separated list, such as
 /// `partition,kill,swap=FILE`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Faults {
     faults: Vec<Fault>,
-    /// `faults` converted to the released enum. They are stored because [`Faults::all`] returns a slice.
-    pub(crate) released: Vec<compat::Fault>,
     successor: Option<String>,
     upgrade: Option<String>,
     has_rollback: bool,
@@ -53,7 +50,7 @@ impl Faults {
 
     /// Returns the faults of `others`, with the swap and upgrade settings of `self`.
     fn with(&self, others: Faults) -> Faults {
-        Faults { faults: others.faults, released: others.released, is_cleared: false, ..self.clone() }
+        Faults { faults: others.faults, is_cleared: false, ..self.clone() }
     }
 
     /// Whether the set contains `fault`.
@@ -76,24 +73,23 @@ impl Faults {
     pub fn has_rollback(&self) -> bool {
         self.has_rollback
     }
-}
 
-/// Whether a set has no faults, swap or upgrade. That includes the set `none`, which does not equal the default.
-pub fn is_empty(faults: &Faults) -> bool {
-    faults.faults.is_empty() && faults.successor.is_none() && faults.upgrade.is_none()
-}
+    /// Whether the set has no faults, swap or upgrade. That includes the set `none`, which does not equal the default.
+    pub fn is_empty(&self) -> bool {
+        self.faults.is_empty() && self.successor.is_none() && self.upgrade.is_none()
+    }
 
-/// The names of the plugins that nodes swap or upgrade to.
-pub fn plugins_mut(faults: &mut Faults) -> impl Iterator<Item = &mut String> {
-    faults.successor.iter_mut().chain(&mut faults.upgrade)
+    /// The names of the plugins that nodes swap or upgrade to.
+    pub fn plugins_mut(&mut self) -> impl Iterator<Item = &mut String> {
+        self.successor.iter_mut().chain(&mut self.upgrade)
+    }
 }
 
 impl FromIterator<Fault> for Faults {
     fn from_iter<T: IntoIterator<Item = Fault>>(named: T) -> Faults {
         let named: Vec<Fault> = named.into_iter().collect();
         let faults: Vec<Fault> = Fault::all().filter(|fault| named.contains(fault)).collect();
-        let released = faults.iter().copied().filter_map(compat::Fault::of).collect();
-        Faults { faults, released, ..Faults::default() }
+        Faults { faults, ..Faults::default() }
     }
 }
 

@@ -19,13 +19,12 @@ use rand::seq::{IndexedMutRandom, IndexedRandom, SliceRandom};
 use super::network::Partition;
 use super::random::{Probability, Seed, Stream, uniform};
 
-pub use crate::compat::{Action, Episode};
 pub use action::{FaultAction, FileDamage, SwapMode, SwapOrder};
 pub(crate) use action::{REQUEST, SWAP_BACK, SWAP_TO};
 pub use backup::Backup;
 pub(crate) use description::Start;
 pub use description::{Command, Description, Phrases, Requirement, Storage};
-pub use faults::{Faults, is_empty, plugins_mut};
+pub use faults::Faults;
 pub(crate) use operator::Operator;
 pub use service::{CallFailure, Outage};
 pub use skew::Skew;
@@ -151,9 +150,13 @@ impl Nemesis {
     pub(crate) fn healing(&self) -> Vec<FaultAction> {
         self.schedules.iter().flat_map(|schedule| &schedule.cycles).map(|cycle| cycle.kind.stop()).collect()
     }
+}
+
+impl Iterator for Nemesis {
+    type Item = (u64, FaultAction);
 
     /// The next action and its time; `None` only if there are no faults.
-    pub(crate) fn next_action(&mut self) -> Option<(u64, FaultAction)> {
+    fn next(&mut self) -> Option<(u64, FaultAction)> {
         let operator_ns = self.operator.as_ref().map(|(_, at_ns, _)| *at_ns);
         let next_ns = self.schedules.iter().map(|schedule| schedule.at_ns).chain(operator_ns).min();
         if let Some(end) = self.inherited.pop_front_if(|(at_ns, _)| next_ns.is_none_or(|next| *at_ns <= next))

@@ -35,7 +35,7 @@ fn each_fault_begins_at_once_and_then_ends_and_begins_in_turn() {
 fn no_faults_no_actions() {
     let mut nemesis = Nemesis::new(&Faults::default(), S, 5, Seed(1));
     assert_eq!(nemesis.next(), None);
-    assert_eq!(nemesis.heal(), []);
+    assert_eq!(nemesis.healing(), []);
 }
 
 #[test]
@@ -96,7 +96,7 @@ fn the_kinds_of_partition_are_equally_likely() {
     let kinds = |faults: &str| {
         let mut counts = BTreeMap::new();
         for (_, action) in nemesis(faults, 8).take(4000) {
-            if let Action::StartPartition(kind, _) = action {
+            if let FaultAction::StartPartition(kind, _) = action {
                 *counts.entry(kind.unwrap().as_str()).or_insert(0_usize) += 1;
             }
         }
@@ -116,7 +116,7 @@ fn the_kinds_of_partition_are_equally_likely() {
 #[test]
 fn healing_ends_every_fault_and_resumes_before_it_restarts() {
     let all = Fault::names().join(",");
-    let names: Vec<_> = nemesis(&all, 9).heal().iter().map(Action::f).collect();
+    let names: Vec<_> = nemesis(&all, 9).healing().iter().map(FaultAction::f).collect();
     assert_eq!(
         names,
         [
@@ -145,10 +145,10 @@ fn healing_leaves_nothing_cut() {
         let mut nemesis = nemesis("partition,one-way", seed);
         let mut has_cut = false;
         let plan: Vec<_> = nemesis.by_ref().take(5).map(|(_, action)| action).collect();
-        for action in plan.into_iter().chain(nemesis.heal()) {
+        for action in plan.into_iter().chain(nemesis.healing()) {
             match action {
-                Action::StartPartition(_, cut) => network.partition(cut),
-                Action::StopPartition => network.heal(),
+                FaultAction::StartPartition(_, cut) => network.partition(cut),
+                FaultAction::StopPartition => network.heal(),
                 other => panic!("{other:?}"),
             }
             has_cut |= all_pairs(&nodes).any(|(src, dest)| !network.may_pass(src, dest));
@@ -180,11 +180,11 @@ fn swaps_go_from_node_to_node_and_every_node_has_its_turn_before_the_next_round(
         let nodes: BTreeSet<usize> = round
             .iter()
             .map(|(_, action)| match action {
-                Action::Swap(node) => *node,
+                FaultAction::Swap(node) => *node,
                 other => panic!("{other:?}"),
             })
             .collect();
         assert_eq!(nodes, (0..5).collect());
     }
-    assert_eq!(nemesis("swap=next", 9).heal(), [Action::FinishSwap]);
+    assert_eq!(nemesis("swap=next", 9).healing(), [FaultAction::FinishSwap]);
 }

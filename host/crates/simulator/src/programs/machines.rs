@@ -6,9 +6,8 @@ use glomers_traffic::segment::{Segment, client_of};
 
 use super::{ProgramCluster, Slot};
 use crate::cluster::Delivery;
-use crate::compat;
 use crate::machines::{Machines, Ports, Startup};
-use crate::nemesis::{Fault, FileDamage};
+use crate::nemesis::FileDamage;
 
 /// The advice for a server that dials a local port on which no node listens, perhaps because all have exited.
 const LOCALHOST_ADVICE: &str = "Each node has a machine of its own, so a cluster that hard-codes localhost ports cannot be \
@@ -137,8 +136,8 @@ impl Machines for ProgramCluster<'_> {
         self.touch(node);
     }
 
-    fn damage_file(&mut self, node: usize, fault: Fault, seed: u64) -> Option<String> {
-        let damage = match compat::file_damage(fault)? {
+    fn damage_file(&mut self, node: usize, damage: FileDamage, seed: u64) -> Option<String> {
+        let damage = match damage {
             FileDamage::BitFlip => Damage::BitFlip,
             FileDamage::Truncation => Damage::Truncation,
         };

@@ -44,6 +44,8 @@ pub enum Cause {
     /// The node has been silent since the request. Holds whether the node uses stdout, and the request's
     /// type.
     Nothing(bool, String),
+    /// A server is not ready. Holds the reason, a phrase that follows its name.
+    Server(String),
 }
 
 /// A message that was sent instead of the answer.
@@ -86,7 +88,7 @@ impl fmt::Display for Cause {
                 };
                 write!(f, "it sent a message whose `in_reply_to` is {what}; it must be {asked}: {sent}")
             }
-            Cause::Unreadable(_, predicate) if self.is_of_server() => f.write_str(predicate),
+            Cause::Server(predicate) => f.write_str(predicate),
             Cause::Unreadable(sent, why) => write!(f, "its message cannot be parsed: {why}: {sent}"),
             Cause::Late(sent) => write!(f, "its reply arrived too late: {sent}"),
             Cause::OtherDest(sent, dest, client) => {
@@ -122,20 +124,9 @@ impl fmt::Display for Cause {
 }
 
 impl Cause {
-    /// Wraps the reason why a server is not ready, a phrase that follows its name. The released enum cannot
-    /// gain a variant, so this is encoded as `Unreadable` with an empty body, which no node can send.
-    pub(super) fn of_server(predicate: String) -> Cause {
-        Cause::Unreadable(Sent { message: 0, body: String::new() }, predicate)
-    }
-
-    pub(super) fn is_of_server(&self) -> bool {
-        matches!(self, Cause::Unreadable(sent, _) if sent.body.is_empty())
-    }
-
     /// The message on which the diagnosis is based, if any.
     pub fn message(&self) -> Option<MessageId> {
         match self {
-            _ if self.is_of_server() => None,
             Cause::NoInReplyTo(sent)
             | Cause::OtherInReplyTo(sent, ..)
             | Cause::Unreadable(sent, _)
@@ -145,7 +136,11 @@ impl Cause {
             | Cause::OtherSrc(sent, ..)
             | Cause::OnlyOtherRequests(sent, _)
             | Cause::OnlyOthers(_, sent, ..) => Some(sent.message),
-            Cause::NoLineBreak(_) | Cause::NoMessage(..) | Cause::HeldBack(_) | Cause::Nothing(..) => None,
+            Cause::NoLineBreak(_)
+            | Cause::NoMessage(..)
+            | Cause::HeldBack(_)
+            | Cause::Nothing(..)
+            | Cause::Server(_) => None,
         }
     }
 
@@ -155,7 +150,7 @@ impl Cause {
             Cause::NoInReplyTo(_) | Cause::OtherInReplyTo(..) => {
                 "a reply's `in_reply_to` must be the integer `msg_id` of its request"
             }
-            Cause::Unreadable(..) | Cause::Late(_) => return None,
+            Cause::Unreadable(..) | Cause::Late(_) | Cause::Server(_) => return None,
             Cause::OtherDest(..) => "a reply's `dest` must be the `src` of its request",
             Cause::NotSwapped(..) => "a reply must swap the `src` and `dest` of its request",
             Cause::OtherSrc(..) => "a message's `src` must be the node's own name, the `node_id` from `init`",

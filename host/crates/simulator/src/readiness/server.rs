@@ -56,7 +56,7 @@ impl Facts<'_> {
 /// at the end of the run.
 pub(crate) fn explain(run: &mut Run, nodes: &[String], ports: &[Ports], start: Start) {
     if let Some(limitation) = diagnosis::localhost(nodes, ports) {
-        run.observed_mut().limitation = Some(limitation);
+        run.observed.limitation = Some(limitation);
     }
     if start == Start::Complete && !has_served_nothing(run) {
         return;
@@ -65,15 +65,14 @@ pub(crate) fn explain(run: &mut Run, nodes: &[String], ports: &[Ports], start: S
     let blamed = run.aborted.as_ref().and_then(|aborted| nodes.iter().position(|node| *node == aborted.node));
     let node = blamed.unwrap_or(0);
     let diagnosis = diagnosis::of(&facts, node, run.crashes.first());
-    run.journal.observed.is_misconfigured =
-        diagnosis.is_wrong_address || diagnosis::usage(&facts, node).is_some();
+    run.observed.is_misconfigured = diagnosis.is_wrong_address || diagnosis::usage(&facts, node).is_some();
     let mut details = evidence::of(&facts, node);
     let Some(aborted) = &mut run.aborted else {
         // A client program may answer `init` without asking its server. Faults can explain silence, but not a
         // wrong address.
         let is_silent = !facts.routes.iter().any(|route| route.is_from_client() && route.has_replies());
         if is_silent && (run.faults.is_empty() || diagnosis.is_wrong_address) {
-            let cause = Cause::of_server(format!("never answered its client: {}", diagnosis.text));
+            let cause = Cause::Server(format!("never answered its client: {}", diagnosis.text));
             let failure =
                 Failure::Unanswered { request: Request::Init, within_s: 0, cause, others: Vec::new() };
             let (node, time_ns) = (nodes[node].clone(), run.ended_ns);
@@ -81,7 +80,7 @@ pub(crate) fn explain(run: &mut Run, nodes: &[String], ports: &[Ports], start: S
         } else if !run.faults.is_empty() {
             return;
         }
-        run.observed_mut().server_evidence = details;
+        run.observed.server_evidence = details;
         return;
     };
     match &mut aborted.failure {
@@ -95,7 +94,7 @@ pub(crate) fn explain(run: &mut Run, nodes: &[String], ports: &[Ports], start: S
                 Start::Cancelled => format!("{stopped} the run was stopped"),
                 Start::Complete | Start::Failed => format!("did not become ready within {within_s} s"),
             };
-            *cause = Cause::of_server(format!("{when}: {}", diagnosis.text));
+            *cause = Cause::Server(format!("{when}: {}", diagnosis.text));
         }
         Failure::Died { reason } if let Some(usage) = diagnosis::usage(&facts, node) => {
             (*reason, aborted.details) = (usage, Vec::new());
@@ -106,7 +105,7 @@ pub(crate) fn explain(run: &mut Run, nodes: &[String], ports: &[Ports], start: S
     // The evidence has the last log lines, so only a backtrace is kept.
     aborted.details.retain(|line| line.starts_with("at "));
     aborted.details.extend_from_slice(&details);
-    run.observed_mut().server_evidence = details;
+    run.observed.server_evidence = details;
 }
 
 /// Whether operations were tried, none succeeded, and nothing else went wrong.

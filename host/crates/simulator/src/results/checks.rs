@@ -175,7 +175,7 @@ fn check_workload(test: &Test, workload: &dyn Workload, run: &Run) -> Checked {
         Some(reason) => Checked { unjudged: vec![reason], ..Checked::unknown() },
         None => workload.check(history),
     };
-    if run.observed().repetition.is_some() {
+    if run.observed.repetition.is_some() {
         // A workload may remember a reply to a repeated read that is no longer in the history.
         for findings in [&mut checked.violations, &mut checked.warnings] {
             findings.retain(|finding| finding.op_index.is_none_or(|index| index < history.len()));
@@ -190,13 +190,13 @@ fn check_workload(test: &Test, workload: &dyn Workload, run: &Run) -> Checked {
     if checked.valid == Valid::True && run.aborted.is_none() && history.requests().next().is_none() {
         checked.warnings.push(Finding::nothing_judged(NO_CLIENTS));
     }
-    if run.observed().are_final_reads_unfinished {
+    if run.observed.are_final_reads_unfinished {
         let may_be_late =
             |finding: &Finding| matches!(finding.kind, Anomaly::LostWrite | Anomaly::NotConverged);
         checked
             .withdraw(|finding| may_be_late(finding).then(|| "the reads could not be repeated".to_owned()));
     }
-    if run.observed().have_final_reads_timed_out {
+    if run.observed.have_final_reads_timed_out {
         checked.withdraw(|finding| {
             matches!(finding.kind, Anomaly::Unseen | Anomaly::LostElement)
                 .then(|| timed_out_final_reads(history))?
@@ -208,7 +208,7 @@ fn check_workload(test: &Test, workload: &dyn Workload, run: &Run) -> Checked {
         let check = || if checks_replies { workload.check_ignored_replies(history) } else { Vec::new() };
         workload::apply_strict_checks(&mut checked, check);
     }
-    if run.observed().is_recovery_skipped && run.observed().repetition.is_none() {
+    if run.observed.is_recovery_skipped && run.observed.repetition.is_none() {
         let reason = "the run did not wait for late values, because it has another violation";
         checked.withdraw(|finding| liveness::may_be_late(finding.kind).then(|| reason.to_owned()));
     }

@@ -51,7 +51,7 @@ pub(super) fn of(
 
 /// Describes the first node that stopped serving for good, as words that follow "no anomalies found, but".
 pub fn unresponsive_node(run: &Run) -> Option<String> {
-    let stalls = run.observed().stalls.iter().filter(|stall| stall.is_doubt);
+    let stalls = run.observed.stalls.iter().filter(|stall| stall.is_doubt);
     let Stall { node, kind, since_ns, waited_ns, error, crash, .. } =
         stalls.min_by_key(|stall| stall.since_ns)?;
     let (time, waited_s) = (seconds(since_ns.saturating_sub(run.load_began_ns)), waited_ns / 1_000_000_000);
@@ -104,7 +104,7 @@ fn idle_nodes(run: &Run) -> Option<String> {
         !succeeded.any(|(_, end)| end.f == stall.f && run.history.node_of(end.process) == Some(&stall.node))
     };
     // `unresponsive_node` describes a node that has crashed, and quotes the crash.
-    let alive = run.observed().stalls.iter().filter(|stall| !stall.is_doubt || stall.crash.is_none());
+    let alive = run.observed.stalls.iter().filter(|stall| !stall.is_doubt || stall.crash.is_none());
     let idle: Vec<&Stall> = alive.filter(is_idle).collect();
     let f = &idle.first()?.f;
     let nodes = and_others(idle.iter().filter(|stall| stall.f == *f).map(|stall| &*stall.node))?;

@@ -4,7 +4,7 @@ use glomers_checker::checker::Anomaly;
 use glomers_checker::checker::verdict::Finding;
 use glomers_checker::history::Kind;
 
-use crate::nemesis::{self, Description, Span, describe, describe_named};
+use crate::nemesis::{Description, Span, describe, describe_named};
 use crate::{Run, Test};
 
 /// Whether faults were requested but none affected a node, so that the run did not test fault tolerance.
@@ -14,7 +14,7 @@ pub fn is_harmless(test: &Test, run: &Run) -> bool {
 }
 
 fn are_faults_wanted(test: &Test, run: &Run) -> bool {
-    !nemesis::is_empty(&test.faults) && run.aborted.is_none() && run.observed().crash_loop.is_none()
+    !test.faults.is_empty() && run.aborted.is_none() && run.observed.crash_loop.is_none()
 }
 
 pub(super) fn warning(test: &Test, run: &Run) -> Option<Finding> {

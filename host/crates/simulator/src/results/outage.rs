@@ -33,7 +33,7 @@ pub(super) fn findings(run: &Run, stats: &StatsResult) -> Vec<Finding> {
 /// The first fault that hit the operations named `f`, unless one of them failed in a way that no fault
 /// explains.
 fn explaining_fault<'r>(run: &'r Run, f: Option<&str>) -> Option<&'r Span> {
-    let cooperates = run.journal.net_stats(0).servers.msg_count > 0 || run.observed().server.is_some();
+    let cooperates = run.journal.net_stats(0).servers.msg_count > 0 || run.observed.server.is_some();
     let (mut first, mut unaffected) = (None, 0);
     for (begin, end) in run.history.completed().filter(|(_, end)| f.is_none_or(|f| f == end.f)) {
         let op = run.history.op(end.index).filter(|op| op.exception.is_none())?;

@@ -62,11 +62,11 @@ impl<'r> Rules<'r> {
         let journal = &self.run.journal;
         match (offence.kind, offence.message) {
             (Kind::AnswersNothing, Some(message)) => {
-                self.run.observed().rejections.unmatched.contains(&message)
+                self.run.observed.rejections.unmatched.contains(&message)
             }
             // Late replies are allowed for servers, which Maelstrom cannot run and whose clients set their
             // own timeouts.
-            (Kind::TooLate, _) if self.run.observed().server.is_some() => false,
+            (Kind::TooLate, _) if self.run.observed.server.is_some() => false,
             // A second `init_ok` usually reaches Maelstrom before the client closes.
             (Kind::TooLate, Some(message)) if journal.kind(message) == "init_ok" => false,
             // A node that waits for a partition to heal replies late, and Maelstrom passes it (spec §19.2).
@@ -82,7 +82,7 @@ impl<'r> Rules<'r> {
 /// Whether Maelstrom's test fails without the replies that it would not have read: it cannot start (spec
 /// §4.1), a kind of operation never succeeds (§12.2), or availability is not total (§12.3).
 fn lacks_replies(test: &Test, workload: &dyn Workload, run: &Run) -> bool {
-    let rejections = &run.observed().rejections;
+    let rejections = &run.observed.rejections;
     if rejections.has_unread_setup || rejections.unread_operations.is_empty() {
         return rejections.has_unread_setup;
     }

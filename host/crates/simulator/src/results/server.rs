@@ -10,7 +10,7 @@ use crate::workload::probes::Data;
 use crate::{Run, Test};
 
 fn lacking(run: &Run) -> impl Iterator<Item = &str> {
-    run.observed().server.iter().flat_map(|server| &server.lacking).map(String::as_str)
+    run.observed.server.iter().flat_map(|server| &server.lacking).map(String::as_str)
 }
 
 /// The optional operations that the server lacks.
@@ -20,7 +20,7 @@ pub(super) fn left_out<'r>(test: &Test, run: &'r Run) -> Vec<&'r str> {
 
 /// Adds findings about the server's unsupported operations and refused requests to a checker's result.
 pub(super) fn qualify(checked: &mut Checked, test: &Test, run: &Run) {
-    let Some(server) = &run.observed().server else { return };
+    let Some(server) = &run.observed.server else { return };
     for f in lacking(run) {
         let answer = "the server or its client does not support it (error 10)";
         if Data::of(test).is_optional(f) {
@@ -45,7 +45,7 @@ pub(super) fn qualify(checked: &mut Checked, test: &Test, run: &Run) {
 
 /// A warning that a node dialled a service which the simulator lacks.
 pub(super) fn local_refusal(run: &Run) -> Option<Finding> {
-    let LocalRefusal { node, reason: clause, .. } = run.observed().local_refusal.as_ref()?;
+    let LocalRefusal { node, reason: clause, .. } = run.observed.local_refusal.as_ref()?;
     Some(Finding {
         which: Some("localhost".to_owned()),
         ..Finding::overall(Anomaly::ErrorReply, format!("{node} {clause}"))

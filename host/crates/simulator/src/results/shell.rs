@@ -12,7 +12,7 @@ use crate::{Run, Test};
 
 /// Describes the first `reset`, or else the first request outside the workload that may have changed a node's state.
 pub(super) fn outside_influence(test: &Test, run: &Run) -> Option<String> {
-    if let Some((node, fields)) = run.observed().resets.first() {
+    if let Some((node, fields)) = run.observed.resets.first() {
         return Some(format!("the reset of {fields} on {node} may explain that"));
     }
     let journal = &run.journal;
@@ -25,7 +25,7 @@ pub(super) fn outside_influence(test: &Test, run: &Run) -> Option<String> {
     let may_have_effect = |it: &&OutsideRequest| {
         !it.reply.is_some_and(is_rejection) && !typed::is_unchecked_read(test, &journal.kind(it.request))
     };
-    let request = run.observed().outside_requests.iter().find(may_have_effect)?.request;
+    let request = run.observed.outside_requests.iter().find(may_have_effect)?.request;
     let (kind, node) = (quote(&journal.kind(request)), journal.dest(request));
     Some(format!("a `{kind}` request to {node} is not in the history, and may explain that"))
 }

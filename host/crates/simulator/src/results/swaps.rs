@@ -30,7 +30,7 @@ pub(super) fn none_succeeded(test: &Test, run: &Run) -> Option<Finding> {
 /// Why the history is not checked, if a degraded node's crashes ended the run. Operations and replication
 /// were still in progress, so a checker would report false anomalies.
 pub(super) fn ended_early(run: &Run) -> Option<Finding> {
-    let node = run.observed().crash_loop.as_ref()?;
+    let node = run.observed.crash_loop.as_ref()?;
     let time = seconds(run.ended_ns.saturating_sub(run.load_began_ns));
     let text =
         format!("the run ended at {time} because {node} kept crashing, so its history was not checked");
@@ -39,8 +39,7 @@ pub(super) fn ended_early(run: &Run) -> Option<Finding> {
 
 /// A warning about the first swap whose state was not verified.
 pub(super) fn unverified(run: &Run) -> Option<Finding> {
-    let (SwapWarning { node, time_ns, text: warning }, others) =
-        run.observed().swap_warnings.split_first()?;
+    let (SwapWarning { node, time_ns, text: warning }, others) = run.observed.swap_warnings.split_first()?;
     let time_ns = time_ns.saturating_sub(run.load_began_ns);
     let count = if others.is_empty() { String::new() } else { format!(" ({} swaps)", others.len() + 1) };
     let text = format!("{node} was swapped at {}, but {warning}{count}", seconds(time_ns));

@@ -1,4 +1,4 @@
-//! Ends a run: examines the nodes for the last time, stops them, and builds the released [`Run`].
+//! Ends a run: examines the nodes for the last time, stops them, and builds the [`Run`].
 
 use glomers_checker::history::{Contacts, History};
 
@@ -6,9 +6,9 @@ use super::{Loop, notes};
 use crate::cluster::SwapIncident;
 use crate::inspection::state_check;
 use crate::liveness::Recovery;
-use crate::outcome::{Limitation, LocalRefusal, Outcome};
+use crate::outcome::{Limitation, LocalRefusal};
 use crate::readiness::server::Start;
-use crate::schedule::Decision;
+use crate::schedule::Entry;
 use crate::{Run, readiness};
 
 /// The totals of the recorded run. They are saved before follow-up requests, which would change them in the
@@ -75,17 +75,13 @@ impl Loop<'_> {
             .retain(|(_, incident)| !has_follow_up || !matches!(incident, SwapIncident::Unverified(_)));
         incidents.note_swap_incidents(swap_incidents, nodes.names, &mut world);
         let (mut decisions, idle) = world.decisions.finish();
-        world.measured.notes.extend(notes::of_decisions(
-            test,
-            &decisions,
-            world.load_began_ns,
-            &world.journal,
-        ));
+        let notes = notes::of_decisions(test, &decisions, world.load_began_ns, &world.journal);
+        world.journal.notes.extend(notes);
         let mut exchanges = operations.exchanges;
         exchanges.sort_unstable();
         let contacts = Contacts { nodes: nodes.names.to_vec(), workers: test.options.concurrency };
         let spans = incidents.faults.all().iter().map(|fault| incidents.span(fault, nodes.names)).collect();
-        decisions.extend(incidents.faults.into_all().into_iter().map(Decision::Fault));
+        decisions.extend(incidents.faults.into_all().into_iter().map(Entry::Fault));
         let mut run = Run {
             history: History::of_run(operations.records)
                 .expect("the run loop records operations in pairs")
@@ -101,7 +97,7 @@ impl Loop<'_> {
             faults: spans,
             disks: incidents.disks,
             has_written,
-            decided: Vec::new(),
+            decided: decisions,
             idle,
             aborted: incidents.aborted,
             logs,
@@ -112,8 +108,9 @@ impl Loop<'_> {
             recovery,
             declaration: incidents.declaration,
             journal: world.journal,
-        }
-        .with_outcome(Outcome { observed: world.observed, measured: world.measured, decisions });
+            measured: world.measured,
+            observed: world.observed,
+        };
         if let Some(ports) = ports {
             readiness::server::explain(&mut run, &test.options.nodes, &ports, start);
         }

@@ -117,9 +117,7 @@ impl Loop<'_> {
             return;
         }
         let seed = self.test.seed.stream(&format!("damage/{node}"), self.nodes.all[node].damages).next_u64();
-        if let Some(text) =
-            self.on_machines(|machines| machines.damage_file(node, damage.fault(), seed)).flatten()
-        {
+        if let Some(text) = self.on_machines(|machines| machines.damage_file(node, damage, seed)).flatten() {
             self.nodes.all[node].damages += 1;
             self.add_note(format!("on the disk of {}, {text}", self.nodes.names[node]));
         }
@@ -127,7 +125,7 @@ impl Loop<'_> {
 
     /// Adds a line to the run's timeline, even if the run does not follow a schedule.
     pub(super) fn add_note(&mut self, text: String) {
-        self.world.measured.notes.push(Note::new(self.world.since_load_ns(), text));
+        self.world.journal.notes.push(Note::new(self.world.since_load_ns(), text));
     }
 }
 

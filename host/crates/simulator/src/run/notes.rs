@@ -6,7 +6,7 @@ use glomers_checker::checker::verdict::seconds;
 use super::{Loop, NS_PER_MS, Phase};
 use crate::disks::Kept;
 use crate::journal::{Journal, Link, Note};
-use crate::schedule::{Decision, Entry, Flaw, MessageFate, MessageName, server};
+use crate::schedule::{Entry, Fate, Flaw, Message, MessageName, server};
 use crate::{Run, Test};
 
 /// The largest schedule that gets notes. A longer one would not fit in a timeline.
@@ -26,23 +26,20 @@ impl Loop<'_> {
     pub(super) fn note(&mut self, node: usize, text: impl FnOnce(&str) -> String) {
         if has_notes(self.test) {
             let time_ns = if self.phase == Phase::Preparation { 0 } else { self.world.since_load_ns() };
-            self.world.measured.notes.push(Note::new(time_ns, text(&self.nodes.names[node])));
+            self.world.journal.notes.push(Note::new(time_ns, text(&self.nodes.names[node])));
         }
     }
 
     /// Adds a note for each call that timed out when `node` fired its alarms.
     pub(super) fn note_timeouts(&mut self, node: usize) {
-        let is_full = self.world.measured.notes.len() >= MAX_NOTES;
+        let is_full = self.world.journal.notes.len() >= MAX_NOTES;
         if !has_notes(self.test) || self.phase == Phase::Preparation || is_full {
             return;
         }
         let time_ns = self.world.since_load_ns();
         for &msg_id in self.nodes.cluster.timed_out_calls(node) {
             let text = format!("a call of {} times out", self.nodes.names[node]);
-            self.world
-                .measured
-                .notes
-                .push(Note { timeout: Some((node, msg_id)), ..Note::new(time_ns, text) });
+            self.world.journal.notes.push(Note { timeout: Some((node, msg_id)), ..Note::new(time_ns, text) });
         }
     }
 }
@@ -50,7 +47,7 @@ impl Loop<'_> {
 /// Builds the timeline notes for a finished run's late starts, flawed links and message faults.
 pub(super) fn of_decisions(
     test: &Test,
-    decisions: &[Decision],
+    decisions: &[Entry],
     load_began_ns: u64,
     journal: &Journal,
 ) -> Vec<Note> {
@@ -63,12 +60,7 @@ pub(super) fn of_decisions(
 /// Describes each entry of the schedule that `run` followed, however long it is. The result is `None` for an
 /// operation, for a fault of the nemesis, and for an entry whose subject does not occur in the run.
 pub fn of_entries(test: &Test, entries: &[Entry], run: &Run) -> Vec<Option<Note>> {
-    let decision = |entry: &Entry| match entry {
-        Entry::Message(message) => Decision::Message(message.name, MessageFate::from_released(&message.fate)),
-        other => Decision::Other(other.clone()),
-    };
-    let decisions: Vec<Decision> = entries.iter().map(decision).collect();
-    let notes = describe_each(test, &decisions, run.load_began_ns, &run.journal);
+    let notes = describe_each(test, entries, run.load_began_ns, &run.journal);
     entries.iter().zip(notes).map(|(entry, note)| note.or_else(|| of_node_entry(test, entry, run))).collect()
 }
 
@@ -81,12 +73,13 @@ fn of_node_entry(test: &Test, entry: &Entry, run: &Run) -> Option<Note> {
         Some(time_ns.saturating_sub(run.load_began_ns))
     };
     match *entry {
-        Entry::Turn { node, nth, after_ns } => {
-            Some(Note::new(time_of(&run.journal.turns, node, nth)?, scheduling_delay(&names[node], after_ns)))
-        }
+        Entry::Turn { node, nth, after_ns } => Some(Note::new(
+            time_of(&run.measured.turns, node, nth)?,
+            scheduling_delay(&names[node], after_ns),
+        )),
         Entry::Sync { node, nth, after_ms } => {
             let text = format!("a disk sync of {} takes {after_ms} ms", names[node]);
-            Some(Note::new(time_of(&run.journal.syncs, node, nth)?, text))
+            Some(Note::new(time_of(&run.measured.syncs, node, nth)?, text))
         }
         Entry::Crash { node, nth, ref kept } => {
             let mut crashes = run
@@ -114,7 +107,7 @@ pub(super) fn kept_writes(name: &str, kept: &Kept, unsynced: usize) -> String {
 /// A note for each decision that is a late start, a flawed link or a message fault.
 fn describe_each(
     test: &Test,
-    decisions: &[Decision],
+    decisions: &[Entry],
     load_began_ns: u64,
     journal: &Journal,
 ) -> Vec<Option<Note>> {
@@ -123,19 +116,19 @@ fn describe_each(
         (name(message.src as usize).into(), name(message.dest as usize).into())
     };
     let sent = journal.counted(decisions.iter().filter_map(|decision| match decision {
-        Decision::Message(message, _) => Some(link(message)),
+        Entry::Message(message) => Some(link(&message.name)),
         _ => None,
     }));
     let at_start = |text| Some(Note::new(0, text));
-    let note = |decision: &Decision| match decision {
-        Decision::Other(Entry::Start { node, after_ns }) => {
+    let note = |decision: &Entry| match decision {
+        Entry::Start { node, after_ns } => {
             at_start(format!("before the load, {} starts {} late", name(*node), duration(*after_ns)))
         }
-        Decision::Other(Entry::Link { src, dest, flaw }) => {
+        Entry::Link { src, dest, flaw } => {
             let flaw = if *flaw == Flaw::Cut { "cut" } else { "slow" };
             at_start(format!("the link from {} to {} is {flaw} for the whole run", name(*src), name(*dest)))
         }
-        Decision::Message(message, fate) => {
+        Entry::Message(Message { name: message, fate }) => {
             let moment = sent[&link(message)].get((message.nth as usize).checked_sub(1)?)?;
             let time_ns = moment.time_ns.saturating_sub(load_began_ns);
             let text = describe(fate, time_ns, test.network.latency.mean_ms);
@@ -147,7 +140,7 @@ fn describe_each(
 }
 
 /// Describes the fate of a message sent at `sent_ns`, as a predicate such as "is lost".
-fn describe(fate: &MessageFate, sent_ns: u64, usual_ms: u64) -> String {
+fn describe(fate: &Fate, sent_ns: u64, usual_ms: u64) -> String {
     if fate.is_lost {
         return "is lost".to_owned();
     }

@@ -110,7 +110,7 @@ impl Loop<'_> {
         let stuck = stuck.flatten().filter(|_| self.test.liveness.scope.is_some());
         let failure = stuck.or_else(|| self.recover(&mut check, lasting).err());
         if failure.is_some() || self.is_cut_short() || self.inside.breaches.len() > breaches {
-            self.world.measured.notes.append(&mut check.writes);
+            self.world.journal.notes.append(&mut check.writes);
         }
         self.return_to_history();
         if let Some(Failure::Stuck(probes)) = failure.as_ref().filter(|_| !self.is_cut_short()) {

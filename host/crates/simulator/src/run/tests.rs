@@ -196,8 +196,7 @@ fn a_node_that_does_not_answer_init_after_a_restart_is_named_though_the_run_is_s
         _ => answer(node, kind, message),
     };
     let action = FaultAction::Kill(one(0));
-    let kill =
-        Entry::Fault(FaultEpisode { from_ns: 100 * MS, until_ns: Some(700 * MS), action }.to_released());
+    let kill = Entry::Fault(FaultEpisode { from_ns: 100 * MS, until_ns: Some(700 * MS), action });
     // The load must outlast the five seconds for which the killed node's client waits before its next
     // request.
     let short = Test { time_limit_ns: 8_000 * MS, rate: 50.0, ..test("unique-ids", 3) };
@@ -344,9 +343,7 @@ fn a_fork_with_the_original_seed_reproduces_the_run() {
 fn a_fork_ends_active_faults_and_cancels_later_scheduled_ones() {
     let hit = || Targets { share: None, nodes: vec![0] };
     let fault = |from_ms, until_ms, action| {
-        Entry::Fault(
-            FaultEpisode { from_ns: from_ms * MS, until_ns: Some(until_ms * MS), action }.to_released(),
-        )
+        Entry::Fault(FaultEpisode { from_ns: from_ms * MS, until_ns: Some(until_ms * MS), action })
     };
     let entries = vec![fault(100, 700, FaultAction::Pause(hit())), fault(500, 600, FaultAction::Kill(hit()))];
     let schedule = Schedule { entries };
@@ -371,8 +368,7 @@ fn rounds_continue_a_forked_run_and_end_its_faults() {
     let mut test = Test { faults: "partition".parse().unwrap(), rate: 1_000.0, ..test("unique-ids", 3) };
     (test.variation.rounds, test.strategies) = (Some(100), crate::strategies::Strategies::all());
     let pause = FaultAction::Pause(Targets { share: None, nodes: vec![0] });
-    let entries =
-        vec![Entry::Fault(FaultEpisode { from_ns: 100 * MS, until_ns: None, action: pause }.to_released())];
+    let entries = vec![Entry::Fault(FaultEpisode { from_ns: 100 * MS, until_ns: None, action: pause })];
     let mut journals = std::collections::BTreeSet::new();
     for seed in [test.seed, Seed(77), Seed(78)] {
         let schedule = Schedule { entries: entries.clone() };

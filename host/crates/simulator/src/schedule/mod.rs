@@ -3,15 +3,13 @@
 //! therefore be removed or changed without affecting the others. Omitted decisions take their defaults: the
 //! mean latency, no loss, the newest version, and no scheduling delay.
 
-mod decision;
 mod notation;
 
-pub(crate) use self::decision::{Decision, MessageFate};
 pub use self::notation::{Names, complaint};
 use glomers_services as services;
 
 use super::disks::Kept;
-use super::nemesis::{Episode, Faults};
+use super::nemesis::{CallFailure, FaultEpisode, Faults};
 use super::random::Seed;
 use crate::workload::Invocation;
 
@@ -64,7 +62,7 @@ pub enum Entry {
     /// An operation begins.
     Operation(Operation),
     /// A fault begins, and perhaps ends.
-    Fault(Episode),
+    Fault(FaultEpisode),
     /// A message is lost, delayed, duplicated or otherwise treated unusually.
     Message(Message),
     /// A runnable node has a scheduling delay.
@@ -158,4 +156,6 @@ pub struct Fate {
     /// For a reply from `lww-kv`, the replicas that the service chooses, in order. Any further choice is
     /// replica 0.
     pub replicas: Vec<usize>,
+    /// For a request to a service, how the call fails.
+    pub failure: Option<CallFailure>,
 }

@@ -13,9 +13,8 @@ use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::value::RawValue;
 use smallvec::SmallVec;
 
-use super::{Entry, Flaw, Message, MessageFate, MessageName, Operation, server};
+use super::{Entry, Fate, Flaw, Message, MessageName, Operation, server};
 use crate::disks::Kept;
-use crate::nemesis::FaultEpisode;
 use crate::workload::{Invocation, Options, Workload};
 
 /// The separator between the sender and the receiver of a message or a link.
@@ -266,7 +265,7 @@ impl<'a> Names<'a> {
     fn message(self, ends: &str, written: &Written) -> Result<Entry, String> {
         let ((src, dest), nth) = (self.servers(ends)?, written.nth.unwrap_or(1));
         let name = MessageName { src: src as u32, dest: dest as u32, nth };
-        let mut fate = MessageFate {
+        let mut fate = Fate {
             is_lost: written.lost,
             latency_ms: written.latency_ms,
             again_ms: written.again_ms,
@@ -289,11 +288,11 @@ impl<'a> Names<'a> {
                 "a `lost` message never arrives, so it cannot have `latency-ms` or `again-ms`".to_owned()
             );
         }
-        if fate == MessageFate::default() {
+        if fate == Fate::default() {
             let keys = "`lost`, `latency-ms`, `again-ms`, `versions-back`, `replicas` or `failure`";
             return Err(format!("a message entry needs {keys}"));
         }
-        Ok(Entry::Message(Message { name, fate: fate.into_released() }))
+        Ok(Entry::Message(Message { name, fate }))
     }
 
     fn operation(self, written: Written) -> Result<Entry, String> {
@@ -412,21 +411,18 @@ impl<'a> Names<'a> {
                 Written { link: ends(*src, *dest), always: Some(always.to_owned()), ..Written::default() }
             }
             Entry::Operation(_) => unreachable!("`write` has a form of its own for it"),
-            Entry::Message(Message { name: MessageName { src, dest, nth }, fate }) => {
-                let fate = MessageFate::from_released(fate);
-                Written {
-                    message: ends(*src as usize, *dest as usize),
-                    nth: Some(*nth),
-                    lost: fate.is_lost,
-                    latency_ms: fate.latency_ms,
-                    again_ms: fate.again_ms,
-                    versions_back: Some(fate.versions_back).filter(|back| *back > 0),
-                    replicas: fate.replicas,
-                    failure: fate.failure.map(|failure| failure.as_str().to_owned()),
-                    ..Written::default()
-                }
-            }
-            Entry::Fault(fault) => self.written_fault(&FaultEpisode::from_released(fault)),
+            Entry::Message(Message { name: MessageName { src, dest, nth }, fate }) => Written {
+                message: ends(*src as usize, *dest as usize),
+                nth: Some(*nth),
+                lost: fate.is_lost,
+                latency_ms: fate.latency_ms,
+                again_ms: fate.again_ms,
+                versions_back: Some(fate.versions_back).filter(|back| *back > 0),
+                replicas: fate.replicas.clone(),
+                failure: fate.failure.map(|failure| failure.as_str().to_owned()),
+                ..Written::default()
+            },
+            Entry::Fault(fault) => self.written_fault(fault),
         }
     }
 }

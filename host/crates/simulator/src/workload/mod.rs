@@ -44,7 +44,6 @@ use glomers_protocol::interface::Trap;
 use glomers_protocol::quote;
 use monitor::{Watched, Watcher};
 
-pub use crate::compat::NAMES;
 pub use awkward::ValueKind;
 pub use definition::{Definition, of_test};
 pub use descriptor::Descriptor;
@@ -57,11 +56,9 @@ pub use reply::{Malformed, Schema, Type, said, told_error};
 pub use strict::apply_strict_checks;
 pub use topology::Topology;
 
-// Re-exported for compatibility with the first release.
-#[doc(hidden)]
-pub use glomers_checker::checker::Checked;
+use glomers_checker::checker::Checked;
 
-/// The built-in workloads (spec §2.1). Add new ones at the end, because [`NAMES`] lists the first ten.
+/// The built-in workloads (spec §2.1).
 pub(crate) const BUILT_IN: &[&Descriptor] = &[
     &broadcast::DESCRIPTOR,
     &echo::DESCRIPTOR,

@@ -17,7 +17,7 @@ use glomers_simulator::operator::{self, Declaration, NO_ACTIONS};
 use glomers_simulator::random::Seed;
 use glomers_simulator::run_model::RunModel;
 use glomers_simulator::simulated::Setup;
-use glomers_simulator::strategies::{Branch, Strategies, Variation, set_shell, set_transient_delays};
+use glomers_simulator::strategies::{Branch, Strategies, Variation};
 use glomers_simulator::{Test, workload};
 
 use super::invariants::invariant;
@@ -32,7 +32,7 @@ const NS_PER_MS: u64 = 1_000_000;
 impl TestSpec {
     /// Creates a trial from a subject and a [test](Self::test) that was built from this spec. Swarm testing
     /// varies only the options that the spec does not set.
-    pub(crate) fn trial_on(&self, test: Test, subject: Arc<dyn Subject>) -> Result<Trial> {
+    pub fn trial_on(&self, test: Test, subject: Arc<dyn Subject>) -> Result<Trial> {
         self.trial_with_declaration(test, subject, None)
     }
 
@@ -229,8 +229,8 @@ impl TestSpec {
             Some(3) => RunModel::Third,
             _ => RunModel::default(),
         };
-        set_transient_delays(&mut variation, &self.transient_delays);
-        set_shell(&mut variation, self.shell);
+        variation.transient_delays = self.transient_delays.clone();
+        variation.is_shell = self.shell;
         variation.max_skew_ms = self.max_skew.map_or(0, |skew| skew.as_millis() as u64);
         variation.scatters_values = self.scattered_values;
         variation.keeps_in_flight = self.keep_in_flight;

@@ -3,7 +3,7 @@
 use anyhow::{Context, Result, ensure};
 use glomers_runtime::guest::Plugin;
 use glomers_simulator::Test;
-use glomers_simulator::versions::{Builds, Version};
+use glomers_simulator::versions::Version;
 
 use super::TestSpec;
 
@@ -32,7 +32,7 @@ impl TestSpec {
             versions.initial.push((node.clone(), loaded));
         }
         for name in &self.build {
-            Builds::of(versions).push(version(name)?);
+            versions.builds.push(version(name)?);
         }
         let upgrade = |name| version(name).with_context(|| format!("--nemesis upgrade={name}"));
         versions.upgrade = self.upgrade().map(upgrade).transpose()?;

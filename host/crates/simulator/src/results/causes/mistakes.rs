@@ -22,7 +22,7 @@ const MAX_SCANNED: usize = 64 << 10;
 
 /// The common mistakes that fit the run's evidence and may explain `finding`, its most serious violation.
 pub(super) fn find(results: &Results, finding: &Finding, nodes: &[String], run: &Run) -> Vec<String> {
-    let timer = run.observed().timer_advice.clone();
+    let timer = run.observed.timer_advice.clone();
     let is_stuck = matches!(finding.kind, Anomaly::NoProgress | Anomaly::NotConverged);
     let livelock = crate::livelock::warning(run).filter(|_| is_stuck).map(|warning| warning.text);
     [

@@ -50,7 +50,7 @@ pub(super) fn explain(mut results: Results, nodes: &[String], run: &Run) -> Resu
     // The remaining causes concern the whole run, so they are attached to the finding that summaries print.
     let gravest = results.index_of_gravest();
     let reported = [unhandled::first_message(nodes, run), logged::first_exception(nodes, run)];
-    let has_timeouts = !run.observed().waiting.is_empty();
+    let has_timeouts = !run.observed.waiting.is_empty();
     let hang = has_timeouts.then(|| hang::first(&calls, run)).flatten();
     // If a node has reported its own failure, a hang is worth adding only if it involves further calls.
     let hang = hang.filter(|hang| hang.messages.len() > 1 || reported.iter().all(Option::is_none));
@@ -94,7 +94,7 @@ fn could_always_reply(run: &Run) -> bool {
 
 /// Whether the journal has every message between the nodes and to services.
 fn is_journal_complete(run: &Run) -> bool {
-    run.observed().server.is_none() && !run.observed().has_unseen_calls
+    run.observed.server.is_none() && !run.observed.has_unseen_calls
 }
 
 /// The successful reads, each with its node.

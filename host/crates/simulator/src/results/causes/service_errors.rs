@@ -42,7 +42,7 @@ pub(crate) fn of_loop(journal: &Journal, observed: &Observations, service: &str)
 /// Reports a service call that keeps failing, unless a correct program might be polling with it.
 pub(super) fn of_run(run: &Run) -> Option<Finding> {
     let journal = &run.journal;
-    let mut details = FailingCall::find(journal, run.observed(), |_| true)
+    let mut details = FailingCall::find(journal, &run.observed, |_| true)
         .filter(|call| !call.may_be_polling())?
         .describe(journal);
     let text = details.remove(0);

@@ -10,7 +10,7 @@ use super::{Loop, NS_PER_MS};
 use crate::cluster::Cluster;
 use crate::nemesis::{FaultAction, Targets};
 use crate::readiness::server::Start;
-use crate::schedule::{self, Decision, Entry, Operation};
+use crate::schedule::{self, Entry, Operation};
 use crate::workload::{Draws, Invocation, Workload, typed};
 use crate::{Progress, Run, Test};
 
@@ -82,8 +82,7 @@ impl<'t> Live<'t> {
     /// this run; its schedule is not needed.
     pub fn finish(self, replay: &Test) -> Run {
         let (Live { mut run, start, .. }, mut recovery) = (self, None);
-        let faults: Vec<_> =
-            run.incidents.faults.all().iter().map(|it| Entry::Fault(it.to_released())).collect();
+        let faults: Vec<_> = run.incidents.faults.all().iter().map(|it| Entry::Fault(it.clone())).collect();
         run.world.decisions.heal_like(&Test { faults: schedule::faults(&faults), ..replay.clone() });
         (run.load_ns, run.loops.max_messages) = (replay.time_limit_ns, replay.endless_messages());
         if start == Start::Complete {
@@ -204,12 +203,11 @@ impl<'t> Live<'t> {
 
     /// The entries that repeat the run so far.
     pub fn schedule(&self) -> Vec<Entry> {
-        let faults =
-            self.run.incidents.faults.all().iter().map(|it| (it.from_ns, Entry::Fault(it.to_released())));
+        let faults = self.run.incidents.faults.all().iter().map(|it| (it.from_ns, Entry::Fault(it.clone())));
         let operations = self.operations.iter().map(|it| (it.at_ns, Entry::Operation(it.clone())));
         let mut timed: Vec<_> = faults.chain(operations).collect();
         timed.sort_by_key(|(at_ns, _)| *at_ns);
-        let others = self.run.world.decisions.noted().iter().cloned().map(Decision::into_released);
+        let others = self.run.world.decisions.noted().iter().cloned();
         timed.into_iter().map(|(_, entry)| entry).chain(others).collect()
     }
 

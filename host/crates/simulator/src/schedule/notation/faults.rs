@@ -96,7 +96,7 @@ impl Names<'_> {
         }
         let action = self.action(&written)?;
         check_parts(&written)?;
-        Ok(Entry::Fault(FaultEpisode { from_ns, until_ns, action }.to_released()))
+        Ok(Entry::Fault(FaultEpisode { from_ns, until_ns, action }))
     }
 
     pub(super) fn operator_action(self, written: Written) -> Result<Entry, String> {
@@ -104,9 +104,7 @@ impl Names<'_> {
         operator::check_name(&name)?;
         let node = written.node.ok_or("an action needs `node`, the node that it concerns")?;
         let action = FaultAction::Operator(name, Targets { share: None, nodes: vec![self.node(&node)?] });
-        Ok(Entry::Fault(
-            FaultEpisode { from_ns: moment_ns("at", written.at)?, until_ns: None, action }.to_released(),
-        ))
+        Ok(Entry::Fault(FaultEpisode { from_ns: moment_ns("at", written.at)?, until_ns: None, action }))
     }
 
     fn action(self, written: &Written) -> Result<FaultAction, String> {

@@ -34,7 +34,7 @@ const PROMPT_NS: u64 = 1_000_000;
 
 /// The first hang of a run. The finding's messages are the chain.
 pub(super) fn first(calls: &[Call<'_>], run: &Run) -> Option<Finding> {
-    let max_delay_ns = run.observed().waiting.values().map(|waiting| waiting.max_delay_ns).max()?;
+    let max_delay_ns = run.observed.waiting.values().map(|waiting| waiting.max_delay_ns).max()?;
     // Start at the request after which a node stopped answering, because the nodes have recovered from any
     // earlier one.
     let unanswered =
@@ -126,7 +126,7 @@ fn may_be_slow(chain: &Chain<'_>, calls: &[Call<'_>], run: &Run) -> bool {
     if last.delivery.is_none() && !last.is_misaddressed {
         return true;
     }
-    if run.observed().waiting.values().all(|waiting| waiting.is_idle) {
+    if run.observed.waiting.values().all(|waiting| waiting.is_idle) {
         return false;
     }
     let waited_ns = run.ended_ns.saturating_sub(chain.links[0].sent_ns);
@@ -135,7 +135,7 @@ fn may_be_slow(chain: &Chain<'_>, calls: &[Call<'_>], run: &Run) -> bool {
 
 /// Whether the node never served the type of this request again, even for the liveness probe.
 fn has_stopped(request: &Call<'_>, run: &Run) -> bool {
-    let mut stalls = run.observed().stalls.iter().filter(|stall| stall.has_stopped);
+    let mut stalls = run.observed.stalls.iter().filter(|stall| stall.has_stopped);
     stalls.any(|it| it.node == request.dest && it.kind == request.kind && it.since_ns <= request.sent_ns)
 }
 
@@ -244,7 +244,7 @@ fn ending(chain: &Chain<'_>, run: &Run) -> Vec<String> {
     }
     let error = chain.last_answered.and_then(|call| error_in(journal, call.reply?));
     if let Some(failed) = chain.last_answered.filter(|_| error.is_some())
-        && let Some(call) = FailingCall::find(journal, run.observed(), |call| {
+        && let Some(call) = FailingCall::find(journal, &run.observed, |call| {
             (call.src, call.dest, &call.kind) == (failed.src, failed.dest, &failed.kind)
         })
     {
@@ -292,7 +292,7 @@ fn stray_reply(call: &Call<'_>, run: &Run) -> Option<String> {
 /// Lists where the tasks of the chain's last node were blocked.
 fn waiting_tasks(chain: &Chain<'_>, run: &Run) -> Option<Vec<String>> {
     let mut delivered = chain.links.iter().rev().filter(|call| !call.is_dropped);
-    let (node, waiting) = delivered.find_map(|call| run.observed().waiting.get_key_value(call.dest))?;
+    let (node, waiting) = delivered.find_map(|call| run.observed.waiting.get_key_value(call.dest))?;
     let mut lines = vec![format!("in {node}, at the end of the run:")];
     for (clause, frames) in waiting.tasks.iter().take(MAX_PLACES) {
         let (innermost, callers) = frames.split_first()?;
