@@ -17,7 +17,7 @@ use bytesize::ByteSize;
 use clap::Args;
 use glomers_campaign::subject::program::{DEFAULT_MEMORY, command_line};
 use glomers_campaign::trial::spec::shell::quoted_path;
-use glomers_programs::{Exit, ProcessModel, Stop};
+use glomers_programs::{Exit, Stop};
 use glomers_protocol::{HOST, watch};
 use glomers_runtime::guest::{Level, Limits, Origin, Plugin};
 use glomers_runtime::node::disk::DiskLimits;
@@ -270,8 +270,7 @@ pub(super) fn run(node: Running, flags: &Stdio) -> Result<ExitCode> {
         let path = find_program(path, caller);
         let command = format!("{HOST} --program {} </dev/null", quoted_path(from_here(&path)));
         deadline.set_cause("building its program", &command);
-        let built = program::build_for(&path, None, ProcessModel::LATEST, |_| NATIVE_ADVICE.to_owned())
-            .map_err(for_user)?;
+        let built = program::build(&path, None, |_| NATIVE_ADVICE.to_owned()).map_err(for_user)?;
         drop(deadline);
         return run_program(&built, &node, flags);
     }

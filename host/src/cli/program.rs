@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail};
 use glomers_campaign::subject::program::explain_unsupported;
 use glomers_campaign::trial::spec::shell::quoted;
-use glomers_programs::ProcessModel;
 use glomers_protocol::{HOST, watch};
 use glomers_toolchains::Inputs;
 use glomers_toolchains::program::{self, Native, Program};
@@ -15,26 +14,26 @@ use super::build_log::{self, Builds};
 use super::terminal::{lock, with_spinner};
 use super::tested;
 
-static BUILT: Builds<(PathBuf, ProcessModel), Program> = Builds::new(BTreeMap::new());
+static BUILT: Builds<PathBuf, Program> = Builds::new(BTreeMap::new());
 
-/// Makes [`build_for`] read the sources again.
+/// Makes [`build`] read the sources again.
 pub(super) fn forget_builds() {
     lock(&BUILT).clear();
 }
 
-/// Builds a program for the latest process model, without a spinner or advice.
+/// Builds a program without a spinner or advice.
 pub(super) fn compile(path: &Path, package: Option<&str>) -> Result<()> {
-    build_once(path, package, ProcessModel::LATEST).map(drop)
+    build_once(path, package).map(drop)
 }
 
 /// Builds the program at `path`, or the Go `package` as seen from there, unless that has been tried already.
-fn build_once(path: &Path, package: Option<&str>, model: ProcessModel) -> Result<Program> {
+fn build_once(path: &Path, package: Option<&str>) -> Result<Program> {
     let real = dunce::canonicalize(path).or_else(|_| std::path::absolute(path)).unwrap_or(path.to_owned());
     let (source, began) = (package.map_or(real.clone(), |package| real.join(package)), watch::now());
-    build_log::once(&BUILT, (source.clone(), model), || {
+    build_log::once(&BUILT, source.clone(), || {
         let result = match package {
-            Some(package) => program::build_go_package(path, package, model),
-            None => program::build_for(path, model),
+            Some(package) => program::build_go_package(path, package),
+            None => program::build(path),
         };
         let inputs = || match &result {
             Ok(_) => program::inputs_of(&source).unwrap_or_else(|| Inputs::from_iter([&real])),
@@ -47,24 +46,23 @@ fn build_once(path: &Path, package: Option<&str>, model: ProcessModel) -> Result
 
 /// Builds a program and prints its notes. If the program cannot be simulated, `advice` supplies a suggestion
 /// for the error message.
-pub(super) fn build_for(
+pub(super) fn build(
     path: &Path,
     package: Option<&str>,
-    model: ProcessModel,
     advice: impl FnOnce(&Native) -> String,
 ) -> Result<Program> {
     let shown = package.map_or(path, Path::new);
     tested::add(path);
-    let built = with_spinner(&format!("building {}", shown.display()), || build_once(path, package, model));
+    let built = with_spinner(&format!("building {}", shown.display()), || build_once(path, package));
     let built = built.map_err(|error| explain_unsupported(error, shown, advice))?;
     built.notes.iter().for_each(|text| build_log::warn(format!("note: {text}")));
     Ok(built)
 }
 
 /// Loads the build of the program at `path` that a stored run has kept in the file `image`.
-pub(super) fn recorded(path: &Path, image: &Path, model: ProcessModel) -> Result<Program> {
+pub(super) fn recorded(path: &Path, image: &Path) -> Result<Program> {
     tested::add_recorded(&path.to_string_lossy());
-    let restore = || program::restore(std::fs::read(image)?, model);
+    let restore = || program::restore(std::fs::read(image)?);
     with_spinner("loading the recorded build", restore)
         .with_context(|| format!("cannot use {}", image.display()))
 }

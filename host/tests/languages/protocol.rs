@@ -181,20 +181,6 @@ fn a_schedule_keeps_the_verdict_that_it_was_stored_with() {
 
 #[test]
 #[ignore = "suite: js-programs"]
-fn earlier_process_models_still_drop_a_message_with_trailing_text() {
-    with_language("js", |_| {
-        for (model, status) in [(2, 1), (3, 0)] {
-            let words = format!(
-                "test -w broadcast --node-count 1 --time-limit 2 --seed 1 --no-report --process-model {model}"
-            );
-            let (found, output) = run(tempfile::tempdir().unwrap().path(), &words, "LINE sent", "all");
-            assert_eq!(found, status, "{output}");
-        }
-    });
-}
-
-#[test]
-#[ignore = "suite: js-programs"]
 fn host_dev_fails_one_rejected_line() {
     with_language("js", |_| {
         let place = tempfile::tempdir().unwrap();

@@ -3,11 +3,11 @@
 use std::fs;
 use std::path::PathBuf;
 
-use glomers_programs::{Executable, Options, Output, Process, ProcessModel, Stop, Time};
+use glomers_programs::{Executable, Options, Output, Process, Stop, Time};
 use glomers_runtime::node::disk::{Contents, DiskLimits};
 use glomers_test_support::root;
 use glomers_test_support::tools::with_language;
-use glomers_toolchains::program::{self, build_for};
+use glomers_toolchains::program;
 use serde_json::Value;
 
 use super::support::{host, host_ok};
@@ -22,7 +22,7 @@ fn source(path: &str) -> PathBuf {
 }
 
 fn build(path: &str) -> Executable {
-    build_for(&source(path), ProcessModel::LATEST).unwrap_or_else(|error| panic!("{error:#}")).executable
+    program::build(&source(path)).unwrap_or_else(|error| panic!("{error:#}")).executable
 }
 
 #[derive(Debug, PartialEq)]

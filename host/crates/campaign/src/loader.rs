@@ -4,7 +4,6 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Result, anyhow, bail};
-use glomers_programs::ProcessModel;
 use glomers_runtime::guest::{Limits, Plugin};
 use glomers_simulator::workload::Definition;
 use glomers_toolchains::program as toolchain;
@@ -39,13 +38,8 @@ pub trait Loader {
 
     /// Builds a program for the simulator. If the program cannot be simulated, the error gives the cause,
     /// followed by the sentence that `advice` returns.
-    fn build_program(
-        &self,
-        path: &Path,
-        model: ProcessModel,
-        advice: &dyn Fn(&Native) -> String,
-    ) -> Result<toolchain::Program> {
-        toolchain::build_for(path, model).map_err(|error| program::explain_unsupported(error, path, advice))
+    fn build_program(&self, path: &Path, advice: &dyn Fn(&Native) -> String) -> Result<toolchain::Program> {
+        toolchain::build(path).map_err(|error| program::explain_unsupported(error, path, advice))
     }
 
     /// Like [`Loader::build_program`], for the Go package with the import path `package`. The import path is
@@ -54,10 +48,9 @@ pub trait Loader {
         &self,
         directory: &Path,
         package: &str,
-        model: ProcessModel,
         advice: &dyn Fn(&Native) -> String,
     ) -> Result<toolchain::Program> {
-        let built = toolchain::build_go_package(directory, package, model);
+        let built = toolchain::build_go_package(directory, package);
         built.map_err(|error| program::explain_unsupported(error, Path::new(package), advice))
     }
 

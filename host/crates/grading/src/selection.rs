@@ -5,7 +5,6 @@ use std::path::Path;
 
 use anyhow::{Result, anyhow, bail};
 use glomers_campaign::project_file;
-use glomers_programs::ProcessModel;
 use glomers_protocol::HOST;
 use glomers_toolchains::from_here;
 use glomers_toolchains::program::Variant;
@@ -178,7 +177,7 @@ fn expanded(solution: &Solution, frontend: &dyn Frontend) -> Result<Vec<Candidat
     if !is_pattern && !Variant::of(path).source.exists() {
         bail!("cannot find {}", directory.display());
     }
-    let builds = || frontend.loader().build_program(path, ProcessModel::LATEST, &|_| String::new()).is_ok();
+    let builds = || frontend.loader().build_program(path, &|_| String::new()).is_ok();
     let mut found = match discovery::variants_of(path) {
         Some(variants) => variants,
         None if !is_pattern && (!directory.is_dir() || builds()) => return Ok(itself()),

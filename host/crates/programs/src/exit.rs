@@ -17,7 +17,6 @@ pub struct Exit {
 
 /// Why a process ended. Host functions return it as their error.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Stop {
     /// The program exited with this status.
     Status(u32),

@@ -1,21 +1,19 @@
 //! A process's file system. Reads come from memory; changes become writes to the node's disk, so a crash keeps the synced data
 //! and any part of the rest.
 
-mod commands;
 mod damage;
 mod names;
 mod path;
 mod records;
+mod requests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-pub use self::commands::{DiskCommand, DiskRequest, SyncScope};
 pub use self::damage::Damage;
 pub(super) use self::path::{Ending, MAX_PATH, Path, is_below};
+pub use self::requests::{DiskRequest, SyncScope};
 use super::descriptors::Target;
 use super::exit::{Stop, size};
-use super::model::ProcessModel;
-use super::properties;
 use glomers_runtime::guest::Change;
 
 /// The bytes that a disk writes atomically.
@@ -123,7 +121,6 @@ pub(super) struct Status {
 }
 
 pub(super) struct FileSystem {
-    model: ProcessModel,
     /// By absolute path, without `.`, `..` or a trailing slash.
     names: BTreeMap<String, Name>,
     files: BTreeMap<Inode, File>,
@@ -137,15 +134,14 @@ pub(super) struct FileSystem {
     pub has_read_back: bool,
     /// Whether the sync of a file also covers its name and the directories above it, as on ext4, XFS and Btrfs.
     pub syncs_paths: bool,
-    pub commands: Vec<DiskCommand>,
+    pub requests: Vec<DiskRequest>,
     unsynced_writes: usize,
     syncs: u64,
 }
 
 impl FileSystem {
-    fn empty(max_bytes: usize, model: ProcessModel) -> FileSystem {
+    fn empty(max_bytes: usize) -> FileSystem {
         let mut system = FileSystem {
-            model,
             names: BTreeMap::new(),
             files: BTreeMap::new(),
             next_inode: 1,
@@ -155,7 +151,7 @@ impl FileSystem {
             now_ns: 0,
             has_read_back: false,
             syncs_paths: false,
-            commands: Vec::new(),
+            requests: Vec::new(),
             unsynced_writes: 0,
             syncs: 0,
         };
@@ -175,13 +171,12 @@ impl FileSystem {
 
     pub fn status(&self, target: &Target) -> Status {
         let unknown = Status { inode: 0, links: 1, size: 0, times: Times::at(self.now_ns) };
-        match (target, properties(self.model).has_file_metadata) {
-            (&Target::File { inode, .. }, false) => Status { inode, size: self.size(inode), ..unknown },
-            (&Target::File { inode, .. }, true) => {
+        match target {
+            &Target::File { inode, .. } => {
                 let File { names, data, times, .. } = &self.files[&inode];
                 Status { inode, links: *names, size: data.len(), times: *times }
             }
-            (Target::Directory(path), true) => match self.names.get(path) {
+            Target::Directory(path) => match self.names.get(path) {
                 Some(name) => Status { inode: name.inode, times: name.times, ..unknown },
                 None => Status { links: 0, ..unknown },
             },
@@ -269,40 +264,29 @@ impl FileSystem {
     }
 
     fn store_sectors(&mut self, inode: Inode, sectors: std::ops::Range<usize>) {
-        let (model, file) = (self.model, self.file(inode));
+        let file = self.file(inode);
         file.damaged_sectors.retain(|sector| !sectors.contains(sector));
         if file.names > 0 {
             file.stored_sectors.extend(sectors.start..sectors.end.min(file.data.len().div_ceil(SECTOR)));
             // A hole has no record to delete.
-            let sectors: Vec<usize> = match properties(model).has_sparse_files {
-                false => sectors.collect(),
-                true => file.stored_sectors.range(sectors).copied().collect(),
-            };
+            let sectors: Vec<usize> = file.stored_sectors.range(sectors).copied().collect();
             let changes = sectors.into_iter().map(|sector| self.sector_record(inode, sector)).collect();
             self.store(changes);
         }
     }
 
     fn store(&mut self, changes: Vec<Change>) {
-        // Merged writes to one sector reach the disk together, unless the process blocks in between.
-        if !properties(self.model).separates_sector_writes
-            && let (Some(DiskCommand::Write(last)), [new]) = (self.commands.last_mut(), &changes[..])
-            && matches!(&last[..], [old] if old.key == new.key)
-        {
-            *last = changes;
-            return;
-        }
-        self.commands.push(DiskCommand::Write(changes));
+        self.requests.push(DiskRequest::Write(changes));
         self.unsynced_writes += 1;
         if self.unsynced_writes >= WRITEBACK {
             (self.syncs, self.unsynced_writes) = (self.syncs + 1, 0);
-            self.commands.push(DiskCommand::Writeback(self.syncs));
+            self.requests.push(DiskRequest::Writeback(self.syncs));
         }
     }
 
     /// Asks the disk to sync a file or a directory, and returns the number of the request.
     pub fn sync(&mut self, target: &Target) -> Result<u64, FileError> {
-        let mut scope = match target {
+        let scope = match target {
             Target::File { inode, .. } => {
                 SyncScope::File(self.files[inode].label.clone(), self.synced_paths(*inode))
             }
@@ -310,11 +294,8 @@ impl FileSystem {
             // Linux refuses to sync a pipe in the same way.
             _ => return Err(FileError::Invalid),
         };
-        if !properties(self.model).syncs_each_file {
-            (scope, self.unsynced_writes) = (SyncScope::All, 0);
-        }
         self.syncs += 1;
-        self.commands.push(DiskCommand::Sync(self.syncs, scope));
+        self.requests.push(DiskRequest::Sync(self.syncs, scope));
         Ok(self.syncs)
     }
 

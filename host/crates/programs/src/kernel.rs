@@ -18,8 +18,6 @@ use super::descriptors::{Descriptors, Stream, Target};
 use super::exit::{Stop, size};
 use super::files::{DiskRequest, FileError, FileSystem};
 use super::goroutines::Goroutines;
-use super::model::ProcessModel;
-use super::properties;
 use super::scheduler::{BUSY_SLEEP_NS, Preemption, Scheduler, ThreadId, Wait};
 use super::sockets::{Hosts, SharedStack, SocketId, Stack};
 use super::wasi::stubs::StubErrors;
@@ -93,7 +91,6 @@ pub struct Output {
 }
 
 pub(super) struct Kernel {
-    pub model: ProcessModel,
     pub arguments: Vec<String>,
     /// Each variable as `NAME=VALUE`.
     pub environment: Vec<String>,
@@ -136,7 +133,6 @@ pub(super) struct Kernel {
 impl Kernel {
     pub fn new(
         options: &Options,
-        model: ProcessModel,
         defaults: &[(&str, &str)],
         seed: u64,
         disk: &Contents,
@@ -148,7 +144,6 @@ impl Kernel {
             common.into_iter().chain(defaults.iter().copied()).chain(given).collect();
         let mut random = ChaCha8Rng::seed_from_u64(seed);
         Kernel {
-            model,
             goroutines: Goroutines::default(),
             unfinished_syncs: BTreeSet::new(),
             arguments: options.arguments.clone(),
@@ -157,7 +152,7 @@ impl Kernel {
             // Programs build unique IDs from it, so nodes should not share one. Linux's largest is 2^22.
             pid: 2 + random.next_u32() % ((1 << 22) - 2),
             scheduler: Scheduler::new(random.next_u64(), options.preemption),
-            files: FileSystem::recover(disk, options.disk.bytes, model),
+            files: FileSystem::recover(disk, options.disk.bytes),
             descriptors: Descriptors::default(),
             sockets: None,
             limitation: None,
@@ -202,7 +197,7 @@ impl Kernel {
     /// Gives the process its machine's network stack.
     pub fn attach(&mut self, stack: SharedStack) {
         // The process ID comes from the seed. Another draw would change the program's random numbers.
-        stack.lock().configure(self.model, self.pid.into());
+        stack.lock().configure(self.pid.into());
         self.sockets = Some(stack);
     }
 
@@ -261,18 +256,12 @@ impl Kernel {
 
     /// How many bytes the next read of standard input may return.
     pub fn readable_input(&self) -> usize {
-        if properties(self.model).has_pipe_reads {
-            self.input.len().min(PIPE_BYTES)
-        } else {
-            self.input.len()
-        }
+        self.input.len().min(PIPE_BYTES)
     }
 
     /// Moves waiting input to `buffer`, and returns the number of bytes.
     pub fn read_input(&mut self, buffer: &mut [u8]) -> usize {
-        if properties(self.model).has_pipe_reads {
-            self.input.make_contiguous();
-        }
+        self.input.make_contiguous();
         let length = buffer.len().min(self.readable_input());
         self.input.read(&mut buffer[..length]).unwrap_or_default()
     }

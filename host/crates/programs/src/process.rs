@@ -10,7 +10,6 @@ use glomers_runtime::sandbox::for_tools::{deadline, depends_on_tier};
 use super::descriptors::Stream;
 use super::executable::{Executable, Fiber, Launcher};
 use super::exit::{Exit, Stop};
-use super::files::DiskCommand;
 use super::goroutines::{GoroutineStack, Probe};
 use super::kernel::{Kernel, Options, Output, Thread, Time};
 use super::scheduler::{MAIN, ThreadId};
@@ -25,56 +24,19 @@ pub struct Process {
     exit: Option<Exit>,
 }
 
-/// The streams that a process wrote to in its last run, in order, each with the number of bytes. It is not a method, which would
-/// become part of the released API.
-pub fn output_order(process: &Process) -> Vec<(Origin, usize)> {
-    let origin = |stream| if stream == Stream::Stdout { Origin::Stdout } else { Origin::Stderr };
-    process.main.kernel().output_order.iter().map(|&(stream, length)| (origin(stream), length)).collect()
-}
-
-/// How long a Go program has asked to sleep. It is `None` while the simulator delays one of its goroutines.
-pub fn goroutine_sleep_ns(process: &Process) -> Option<u64> {
-    process.main.kernel().goroutines.own_sleep_ns
-}
-
-/// Where the goroutines of a Go program wait for each other. The program does not run.
-pub fn goroutine_stacks(process: &mut Process) -> Vec<GoroutineStack> {
-    let mut kernel = process.main.kernel();
-    let can_answer = kernel.goroutines.is_go
-        && matches!(kernel.goroutines.probe, Probe::Available)
-        && !process.executable.has_shared_memory();
-    let Some(fiber) = process.fibers.get_mut(&MAIN).filter(|_| can_answer) else { return Vec::new() };
-    kernel.goroutines.probe = Probe::Requested;
-    drop(kernel);
-    // The fiber answers, and suspends itself again.
-    let _ = fiber.as_mut().poll(&mut Context::from_waker(Waker::noop()));
-    match std::mem::replace(&mut process.main.kernel().goroutines.probe, Probe::Available) {
-        Probe::Answered(stacks) => stacks,
-        _ => Vec::new(),
-    }
-}
-
 impl Process {
     /// Creates a process whose files are those on `disk`. The seed decides its random numbers and its thread interleaving.
     /// Nothing runs before [`Process::run`].
     pub fn new(executable: &Executable, options: &Options, seed: u64, disk: &Contents) -> Process {
         let launcher = executable.launcher();
         let deadline = deadline(launcher.sandbox(), options.limits.event_timeout);
-        let main = Thread::main(Kernel::new(
-            options,
-            executable.model(),
-            executable.environment(),
-            seed,
-            disk,
-            deadline,
-        ));
+        let main = Thread::main(Kernel::new(options, executable.environment(), seed, disk, deadline));
         let fibers = BTreeMap::from([(MAIN, launcher.launch(main.clone(), None))]);
         Process { main, executable: executable.clone(), launcher, fibers, exit: None }
     }
 
     /// Gives the process its machine's network stack, before it first runs. Software with sockets is written for Linux
     /// servers, so it also gets the guarantee that all their file systems add to POSIX.
-    #[doc(hidden)]
     pub fn attach(&mut self, stack: SharedStack) {
         let mut kernel = self.main.kernel();
         kernel.attach(stack);
@@ -82,13 +44,11 @@ impl Process {
     }
 
     /// Reports that the driver has changed the state of its sockets.
-    #[doc(hidden)]
     pub fn wake_sockets(&mut self) {
         self.main.kernel().scheduler.input_arrived();
     }
 
     /// Creates a durable file before the process first runs, unless the path exists. If that fails, the process ends.
-    #[doc(hidden)]
     pub fn provide_file(&mut self, path: &str, bytes: &[u8]) {
         let provided = self.main.kernel().files.provide(path, bytes);
         if let Err(reason) = provided {
@@ -97,7 +57,6 @@ impl Process {
     }
 
     /// The first thing that the program was refused and that may work natively, as a clause after "it".
-    #[doc(hidden)]
     pub fn limitation(&self) -> Option<String> {
         self.main.kernel().limitation.clone()
     }
@@ -126,13 +85,6 @@ impl Process {
 
     /// Runs the program until all its threads are blocked or it exits, and appends what it produced to `output`.
     pub fn run(&mut self, time: Time, output: &mut Output) {
-        let commands = self.run_for_disk(time, output);
-        output.disk.extend(commands.into_iter().map(Into::into));
-    }
-
-    /// Like [`Process::run`], but returns the commands for the disk instead of adding them to `output`.
-    #[doc(hidden)]
-    pub fn run_for_disk(&mut self, time: Time, output: &mut Output) -> Vec<DiskCommand> {
         let mut kernel = self.main.kernel();
         kernel.advance(time);
         std::mem::swap(&mut kernel.output, output);
@@ -141,11 +93,10 @@ impl Process {
         let mut kernel = self.main.kernel();
         kernel.advance_sockets();
         std::mem::swap(&mut kernel.output, output);
-        std::mem::take(&mut kernel.files.commands)
+        output.disk.append(&mut kernel.files.requests);
     }
 
     /// Whether the program has read a file that was on the disk when it started.
-    #[doc(hidden)]
     pub fn has_read_back(&self) -> bool {
         self.main.kernel().files.has_read_back
     }
@@ -160,6 +111,34 @@ impl Process {
     /// How the program ended, if it has.
     pub fn exit(&self) -> Option<&Exit> {
         self.exit.as_ref()
+    }
+
+    /// The streams that it wrote to in its last run, in order, each with the number of bytes.
+    pub fn output_order(&self) -> Vec<(Origin, usize)> {
+        let origin = |stream| if stream == Stream::Stdout { Origin::Stdout } else { Origin::Stderr };
+        self.main.kernel().output_order.iter().map(|&(stream, length)| (origin(stream), length)).collect()
+    }
+
+    /// How long a Go program has asked to sleep. It is `None` while the simulator delays one of its goroutines.
+    pub fn goroutine_sleep_ns(&self) -> Option<u64> {
+        self.main.kernel().goroutines.own_sleep_ns
+    }
+
+    /// Where the goroutines of a Go program wait for each other. The program does not run.
+    pub fn goroutine_stacks(&mut self) -> Vec<GoroutineStack> {
+        let mut kernel = self.main.kernel();
+        let can_answer = kernel.goroutines.is_go
+            && matches!(kernel.goroutines.probe, Probe::Available)
+            && !self.executable.has_shared_memory();
+        let Some(fiber) = self.fibers.get_mut(&MAIN).filter(|_| can_answer) else { return Vec::new() };
+        kernel.goroutines.probe = Probe::Requested;
+        drop(kernel);
+        // The fiber answers, and suspends itself again.
+        let _ = fiber.as_mut().poll(&mut Context::from_waker(Waker::noop()));
+        match std::mem::replace(&mut self.main.kernel().goroutines.probe, Probe::Available) {
+            Probe::Answered(stacks) => stacks,
+            _ => Vec::new(),
+        }
     }
 
     /// Runs one thread until it blocks or yields. Returns false if no thread can run.

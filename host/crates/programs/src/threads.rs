@@ -59,6 +59,7 @@ fn link_goroutines(linker: &mut Linker<Guest>) -> Result<()> {
     linker.func_wrap(MODULE, "choose", |caller: Caller<'_, Guest>, bound: u32| {
         caller.data().thread().kernel().scheduler.choose(bound.into()) as u32
     })?;
+    // Only the stored `program.image` of an old run imports this.
     linker.func_wrap(MODULE, "switch", |caller: Caller<'_, Guest>| switch_goroutine(&caller, Point::Lock))?;
     linker.func_wrap(MODULE, "switch_at", |caller: Caller<'_, Guest>, kind: u32| {
         Point::ALL.get(kind as usize).map_or(-1, |point| switch_goroutine(&caller, *point))

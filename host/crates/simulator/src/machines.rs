@@ -41,12 +41,6 @@ pub trait Machines {
     /// messages.
     fn has_clients(&self) -> bool;
 
-    /// Whether disk and scheduling delays are reduced during startup and final recovery, as network latency
-    /// is.
-    fn can_calm(&self) -> bool {
-        false
-    }
-
     /// How the nodes are started.
     fn startup(&self) -> Startup {
         Startup::Unsupervised

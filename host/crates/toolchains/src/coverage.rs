@@ -3,7 +3,6 @@
 use std::path::Path;
 
 use anyhow::{Context, Result, bail, ensure};
-use glomers_programs::ProcessModel;
 use glomers_runtime::coverage::MAX_PROBES;
 
 pub use super::instrumentation::{Function, Line, Probes, SourceFile};
@@ -11,7 +10,6 @@ use glomers_protocol::HOST;
 
 use super::instrumentation::{go, rust};
 use super::{Profile, has_checks, language_of, source_of};
-pub use crate::compat::program;
 
 /// A plugin or program that was built with coverage probes.
 pub struct Instrumented {
@@ -43,11 +41,10 @@ pub fn plugin(component: &Path) -> Result<Instrumented> {
     finish(wasm, probes)
 }
 
-/// Builds a program that communicates over stdin and stdout, with coverage probes. `model` selects the
-/// version of the simulated environment that the program is built for.
-pub fn program_for(path: &Path, model: ProcessModel) -> Result<Instrumented> {
+/// Builds a program that communicates over stdin and stdout, with coverage probes.
+pub fn program(path: &Path) -> Result<Instrumented> {
     let mut probes = Probes::default();
-    let wasm = super::program::instrumented::build(path, model, &mut probes)?;
+    let wasm = super::program::instrumented::build(path, &mut probes)?;
     finish(wasm, probes)
 }
 

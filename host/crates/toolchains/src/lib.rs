@@ -11,7 +11,6 @@ mod cargo;
 mod cargo_metadata;
 mod cargo_mirror;
 mod cargo_target;
-mod compat;
 mod compiler;
 mod component;
 pub mod coverage;

@@ -12,7 +12,6 @@ use glomers_campaign::targets::{Figure, Target};
 use glomers_campaign::trial::spec::{TestSpec, shell};
 use glomers_campaign::{Goal, Loader, Plan, Request, project_file};
 use glomers_processes::SwapFiles;
-use glomers_programs::ProcessModel;
 use glomers_runtime::guest::{Limits, Plugin};
 use glomers_simulator::workload::Definition;
 use glomers_toolchains::program::{Native, Program};
@@ -101,15 +100,10 @@ impl Loader for Arguments {
         plugin::compile(path, wasm, nodes)
     }
 
-    fn build_program(
-        &self,
-        path: &Path,
-        model: ProcessModel,
-        advice: &dyn Fn(&Native) -> String,
-    ) -> Result<Program> {
+    fn build_program(&self, path: &Path, advice: &dyn Fn(&Native) -> String) -> Result<Program> {
         match self.recorded.as_ref().filter(|_| self.program.as_deref() == Some(path)) {
-            Some(image) => cli::program::recorded(path, image, model),
-            None => cli::program::build_for(path, None, model, advice),
+            Some(image) => cli::program::recorded(path, image),
+            None => cli::program::build(path, None, advice),
         }
     }
 
@@ -117,10 +111,9 @@ impl Loader for Arguments {
         &self,
         directory: &Path,
         package: &str,
-        model: ProcessModel,
         advice: &dyn Fn(&Native) -> String,
     ) -> Result<Program> {
-        cli::program::build_for(directory, Some(package), model, advice)
+        cli::program::build(directory, Some(package), advice)
     }
 
     fn process(&self) -> Result<glomers_processes::Program> {

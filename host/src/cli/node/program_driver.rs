@@ -25,8 +25,8 @@ pub(super) fn run(executable: &Executable, options: &Options, seed: u64) -> io::
             return Ok(exit.clone());
         }
         let syncs = output.disk.drain(..).filter_map(|request| match request {
-            DiskRequest::Sync(call) => Some(call),
-            DiskRequest::Write(_) | DiskRequest::Writeback(_) => None,
+            DiskRequest::Sync(call, _) => Some(call),
+            DiskRequest::Write(_) | DiskRequest::Repair(_) | DiskRequest::Writeback(_) => None,
         });
         if syncs.map(|call| process.synced(call)).count() > 0 {
             continue;

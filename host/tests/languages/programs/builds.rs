@@ -5,12 +5,11 @@ use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use glomers_programs::ProcessModel;
 use glomers_protocol::watch;
 use glomers_test_support::host_executable;
 use glomers_test_support::process::output_within;
 use glomers_test_support::tools::with_language;
-use glomers_toolchains::program::{build_for, inputs_of};
+use glomers_toolchains::program::inputs_of;
 use glomers_toolchains::{Inputs, coverage, newer_source};
 
 use super::super::support::{PATIENCE, host_ok, new_project};
@@ -137,25 +136,9 @@ fn a_rust_program_reads_files_outside_its_crate() {
     assert_inputs(&root, inputs_of(&node), &read, &["node/src/unused.rs", "common/unused.rs"]);
 
     let before = snapshot(&root);
-    let probes = coverage::program_for(&node, ProcessModel::LATEST).unwrap().probes;
+    let probes = coverage::program(&node).unwrap().probes;
     assert!(probes.files.iter().any(|file| file.path == root.join("common/words.rs")));
     assert!(snapshot(&root) == before, "probes must go into copies");
-}
-
-#[test]
-#[ignore = "suite: rust-programs"]
-fn the_first_process_model_ignores_the_flags_of_the_project() {
-    let session = Session::new();
-    let main = r#"#[cfg(chosen)] compile_error!("the flag is set"); fn main() {}"#;
-    let files = [
-        ("Cargo.toml", MANIFEST),
-        ("src/main.rs", main),
-        (".cargo/config.toml", "build.rustflags = '--cfg chosen'"),
-    ];
-    let root = write(&session, &files);
-    build_for(&root, ProcessModel::V1).unwrap();
-    let error = build_for(&root, ProcessModel::V2).err().unwrap().to_string();
-    assert!(error.contains("the flag is set"), "{error}");
 }
 
 #[test]

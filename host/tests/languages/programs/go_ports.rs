@@ -3,12 +3,11 @@
 use std::fs;
 use std::process::Command;
 
-use glomers_programs::ProcessModel;
 use glomers_test_support::host_executable;
 use glomers_test_support::process::output_within;
 use glomers_test_support::tools::with_language;
 use glomers_toolchains::coverage;
-use glomers_toolchains::program::{Unsupported, build_for, build_go_package, inputs_of};
+use glomers_toolchains::program::{build_go_package, inputs_of};
 
 use super::super::support::PATIENCE;
 use super::{Session, snapshot, source};
@@ -244,14 +243,13 @@ fn a_port_follows_the_source_and_coverage_names_the_original_files() {
         let files = [("go.mod", "module node\ngo 1.21\n"), ("main.go", main), ("own/lock_linux.go", linux)];
         write_all(&session, ".", &files);
         let root = fs::canonicalize(session.path()).unwrap();
-        let covered = || coverage::program_for(&root, ProcessModel::V2).unwrap();
+        let covered = || coverage::program(&root).unwrap();
         let file = root.join("own/lock_linux.go");
         let ported = covered();
         let lines = &ported.probes.files.iter().find(|covered| covered.path == file).unwrap().lines;
         assert!(lines.iter().any(|line| line.number == 4));
         let inputs = inputs_of(&root).unwrap();
         assert!(inputs.includes(&file) && inputs.saved().is_none());
-        assert!(error_of(build_for(&root, ProcessModel::V1)).is::<Unsupported>());
 
         // A file for WASI ends the port.
         session.write("own/lock_wasip1.go", "package own\nfunc Lock() { println() }\n");
@@ -296,7 +294,7 @@ fn a_main_package_is_built_by_its_import_path() {
             ("server/main.go", server),
         ];
         write_all(&session, ".", &files);
-        let build = |package: &str| build_go_package(session.path(), package, ProcessModel::V2);
+        let build = |package: &str| build_go_package(session.path(), package);
         assert!(build("a.b/c/server").unwrap().native.build.unwrap().ends_with(" a.b/c/server"));
         for (package, cause) in [
             ("a.b/c", "is a library"),

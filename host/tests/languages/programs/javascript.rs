@@ -2,15 +2,15 @@
 
 use std::path::Path;
 
-use glomers_programs::{Options, Output, Process, ProcessModel, Stop, Time};
+use glomers_programs::{Options, Output, Process, Stop, Time};
 use glomers_runtime::node::disk::{Contents, DiskLimits};
 use glomers_test_support::tools::with_language;
-use glomers_toolchains::program::{Program, Unsupported, build_for};
+use glomers_toolchains::program::{self, Program, Unsupported};
 
 use super::{Session, source};
 
 fn build(path: &Path) -> Program {
-    build_for(path, ProcessModel::V2).unwrap_or_else(|error| panic!("{error:#}"))
+    program::build(path).unwrap_or_else(|error| panic!("{error:#}"))
 }
 
 /// Runs a program on input that arrives in these pieces. Returns its lines of output, its log, and how it ended.
@@ -143,7 +143,7 @@ fn the_native_command_names_the_runtime_of_the_program() {
             assert_eq!(build(&path).native.command[0], format!("\"$(command -v {runtime})\""));
         }
         session.write("main.js", "#!/usr/bin/env -S deno run\nconsole.log();");
-        let error = build_for(&path, ProcessModel::V2).err().expect("the build is refused");
+        let error = program::build(&path).err().expect("the build is refused");
         assert!(
             error.downcast_ref::<Unsupported>().is_some_and(|refusal| refusal.cause.contains("Deno")),
             "{error}"

@@ -1,9 +1,9 @@
 //! Python programs get the verdict of a native run, or none.
 
-use glomers_programs::{DiskRequest, Executable, Options, Output, Process, ProcessModel, Stop, Time};
+use glomers_programs::{DiskRequest, Executable, Options, Output, Process, Stop, Time};
 use glomers_runtime::node::disk::{Contents, DiskLimits};
 use glomers_test_support::tools::with_language;
-use glomers_toolchains::program::build_for;
+use glomers_toolchains::program::build;
 
 use super::source;
 
@@ -12,7 +12,7 @@ const SECOND_NS: u64 = 1_000_000_000;
 /// Calls `test` with `process.py`, if Python is installed.
 fn with_program(test: impl Fn(&Executable)) {
     with_language("python", |_| {
-        test(&build_for(&source("python/process.py"), ProcessModel::V2).unwrap().executable);
+        test(&build(&source("python/process.py")).unwrap().executable);
     });
 }
 
@@ -59,7 +59,7 @@ impl Node {
 
     /// Completes the last sync that the process started.
     fn finish_sync(&mut self) {
-        let Some(&DiskRequest::Sync(call)) = self.output.disk.last() else { panic!("it has not synced") };
+        let Some(&DiskRequest::Sync(call, _)) = self.output.disk.last() else { panic!("it has not synced") };
         self.process.synced(call);
     }
 }
@@ -82,10 +82,6 @@ fn each_process_has_its_own_hash_salt_unless_the_environment_fixes_it() {
         assert_eq!(fixed(1, "0"), fixed(2, "0"));
         assert!(all_differ(&fixed(1, "0"), &fixed(1, "7")));
         assert!(all_differ(&fixed(1, "random"), &fixed(2, "random")));
-
-        let old = program.clone().with_model(ProcessModel::V1);
-        assert_eq!(lines(&old, 1, &[]), lines(&old, 2, &[]));
-        assert!(lines(&old, 1, &[])[1].ends_with(" 2147483647"));
     });
 }
 
@@ -113,7 +109,6 @@ fn only_thread_safe_calls_wake_the_event_loop() {
         for call in ["call_soon_threadsafe", "run_coroutine_threadsafe"] {
             assert_eq!(outputs(program, call), ["", "called\n", ""], "{call}");
         }
-        assert_eq!(outputs(&program.clone().with_model(ProcessModel::V1), "set"), ["", "called\n", ""]);
     });
 }
 
@@ -121,14 +116,10 @@ fn only_thread_safe_calls_wake_the_event_loop() {
 #[ignore = "suite: python-programs"]
 fn the_event_loop_runs_while_an_executor_function_syncs() {
     with_program(|program| {
-        for (model, expected) in
-            [(ProcessModel::V2, ["timer\n", "synced\n"]), (ProcessModel::V1, ["", "synced\ntimer\n"])]
-        {
-            let mut node = Node::start(&program.clone().with_model(model), "sync");
-            let during = node.run(1);
-            node.finish_sync();
-            assert_eq!([during, node.run(1)], expected);
-        }
+        let mut node = Node::start(program, "sync");
+        let during = node.run(1);
+        node.finish_sync();
+        assert_eq!([during, node.run(1)], ["timer\n", "synced\n"]);
     });
 }
 

@@ -115,7 +115,6 @@ fn a_gap_of_wasi_gives_no_verdict_even_if_the_program_handles_it() {
     }
     assert!(session.expect(0, &test("none"), &program).contains("depends on the operating system"));
     session.expect(1, &test("panic"), &program);
-    session.expect(0, &test("command").replace("--no-report", "--process-model 1"), &program);
 }
 
 #[test]

@@ -7,7 +7,7 @@ use std::process::Command;
 use glomers_test_support::process::Process;
 use serde_json::{Value, json};
 
-use super::{Session, host, source};
+use super::{Session, source};
 
 const TEST: &str = "test -w unique-ids --rate 20 --time-limit 1 --availability total --no-report";
 
@@ -82,18 +82,11 @@ fn the_reactor_of_smol_is_refused_with_a_native_command() {
 
 #[test]
 #[ignore = "suite: rust-programs"]
-fn only_new_runs_get_the_patched_crates() {
+fn patched_crates_draw_distinct_numbers_and_wake_up_for_input() {
     let (session, program) = (Session::new(), program(BASIC));
-    // Depending on the interleaving, unpatched tokio sleeps through `init` or through a later request.
-    for (mode, nodes, symptoms) in [
-        ("fastrand-ids", 3, &["Duplicate ID"][..]),
-        ("tokio-current-all-task", 1, &["did not reply to init", "net-timeout"]),
-    ] {
+    // Unpatched, fastrand repeats IDs across nodes, and tokio sleeps through `init` or a later request.
+    for (mode, nodes) in [("fastrand-ids", 3), ("tokio-current-all-task", 1)] {
         let test = format!("{TEST} --node-count {nodes} --start-spread 0 --seed 1");
         session.expect(0, &format!("{test} --program {{}} -- {mode}"), &program);
-        let unpatched = ["--process-model", "3", "--program", program.to_str().unwrap(), "--", mode];
-        let output = host(session.path(), &test.split(' ').chain(unpatched).collect::<Vec<_>>());
-        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
-        assert!(!output.status.success() && symptoms.iter().any(|symptom| text.contains(symptom)), "{text}");
     }
 }

@@ -1,6 +1,7 @@
-//! The process model: what a crash leaves of files, how input falls into reads, and which model a schedule replays under.
+//! What a crash leaves of the files of a program, and how its input falls into reads.
 
 use glomers_test_support::tools::with_language;
+use serde_json::json;
 
 use super::{Session, source};
 
@@ -53,17 +54,20 @@ fn lines_share_a_read_on_an_idle_machine_and_after_a_pause() {
 }
 
 #[test]
-fn a_long_line_spans_reads_and_a_schedule_replays_under_its_own_model() {
+fn a_long_line_spans_reads_in_a_new_test_in_its_replay_and_in_a_written_scenario() {
+    const FAILURE: &str = "a line spanned two reads";
     with_language("rust", |_| {
-        let session = Session::new();
-        let replay = |status, flags: &str| {
-            session.write("run.json", &session.latest("schedule.json").replace(flags, ""));
-            session.expect(status, "test --schedule run.json", session.path())
-        };
-        assert!(
-            expect(&session, 1, "test --time-limit 5", "complete-lines").contains("a line spanned two reads")
-        );
-        replay(1, "");
-        replay(0, "--process-model 4");
+        let (session, program) = (Session::new(), source("rust/system.rs"));
+        assert!(expect(&session, 1, "test --time-limit 5", "complete-lines").contains(FAILURE));
+        let replayed = session.expect(1, "test --schedule store/latest/schedule.json", &program);
+        assert!(replayed.contains(FAILURE), "{replayed}");
+
+        let requests: Vec<_> = (1..20).map(|at| json!({"at": at, "node": "n1", "f": "generate"})).collect();
+        let scenario = json!({"test": "-w unique-ids --nodes n1 --time-limit 20", "schedule": requests});
+        session.write("scenario.json", &scenario.to_string());
+        for (design, status) in [("complete-lines", 1), ("buffered", 0)] {
+            let words = format!("test --schedule scenario.json --program {{}} -- {design}");
+            assert_eq!(session.expect(status, &words, &program).contains(FAILURE), status == 1);
+        }
     });
 }

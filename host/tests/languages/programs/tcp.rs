@@ -14,7 +14,7 @@ fn test(session: &Session, status: i32, design: &str, flags: &str) -> String {
 /// Runs 300 s with one fault from the first second on.
 fn with_fault(session: &Session, status: i32, flags: &str, fault: &str) -> String {
     let scenario = format!(
-        r#"{{"test": "{FLAGS} --process-model 3 --time-limit 300 {flags}", "schedule": [{{"at": 1, {fault}}},
+        r#"{{"test": "{FLAGS} --time-limit 300 {flags}", "schedule": [{{"at": 1, {fault}}},
             {{"at": 2, "node": "n1", "f": "echo", "value": "a"}}, {{"at": 3, "node": "n1", "f": "echo", "value": "b"}},
             {{"at": 299, "node": "n1", "f": "echo", "value": "c"}}]}}"#
     );
@@ -27,13 +27,8 @@ fn with_fault(session: &Session, status: i32, flags: &str, fault: &str) -> Strin
 fn only_a_program_that_takes_a_read_for_a_message_fails() {
     with_language("go", |_| {
         let session = Session::new();
-        for (design, size, model, status) in [
-            ("read-full", 5000, 3, 0),
-            ("one-read", 1000, 3, 0),
-            ("one-read", 5000, 2, 0),
-            ("one-read", 5000, 3, 1),
-        ] {
-            let flags = format!("--time-limit 10 --env SIZE={size} --process-model {model}");
+        for (design, size, status) in [("read-full", 5000, 0), ("one-read", 1000, 0), ("one-read", 5000, 1)] {
+            let flags = format!("--time-limit 10 --env SIZE={size}");
             assert_eq!(test(&session, status, design, &flags).contains("a read was short"), status == 1);
         }
         let journal = session.latest("journal.jsonl");

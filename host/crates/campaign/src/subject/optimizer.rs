@@ -8,7 +8,7 @@ use std::mem;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use glomers_programs::{Executable, pending_upgrade};
+use glomers_programs::Executable;
 use glomers_runtime::guest::{Plugin, draft};
 use glomers_runtime::sandbox::upgrade::{SAVED_SHARE, Upgrade, thread_time};
 use glomers_simulator::{Progress, Test};
@@ -29,7 +29,7 @@ enum Code {
 impl Code {
     fn pending_upgrade(&self) -> Option<&Upgrade> {
         match self {
-            Code::Program(program) => pending_upgrade(program),
+            Code::Program(program) => program.pending_upgrade(),
             Code::Plugin(plugin) => draft::pending_upgrade(plugin),
         }
     }
@@ -196,7 +196,7 @@ mod tests {
         let wasm =
             wat::parse_str(r#"(module (memory (export "memory") 1) (func (export "_start")))"#).unwrap();
         let program = Executable::command(&Cache::at(directory.path(), u64::MAX), &wasm).unwrap();
-        pending_upgrade(&program).unwrap().record(earlier);
+        program.pending_upgrade().unwrap().record(earlier);
         let options =
             Options { nodes: vec!["n0".to_owned()], concurrency: 1, latency_ms: 0, flags: Flags::default() };
         let test = Test {
@@ -206,7 +206,7 @@ mod tests {
         let (optimizer, mut attempts) = (Optimizer::new(&program, None), Vec::new());
         let _limit = optimizer.limit(remaining);
         let is_complete = optimizer.run(&test, |continues| {
-            attempts.push(pending_upgrade(&program).is_none());
+            attempts.push(program.pending_upgrade().is_none());
             (1..=3).all(|second| {
                 let end = thread_time() + FORECAST_INTERVAL / 2;
                 while thread_time() < end {}

@@ -6,16 +6,14 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::{Context, Result, anyhow, bail};
-use glomers_programs::{Executable, Options, ProcessModel, code_hash, image};
+use glomers_programs::{Executable, Options};
 use glomers_protocol::HOST;
 use glomers_runtime::sandbox::Cache;
 use glomers_simulator::Test;
 use glomers_simulator::cluster::Cluster;
 use glomers_simulator::nemesis::{Faults, Requirement, describe};
-use glomers_simulator::programs::{
-    ProgramCluster, Server, ServerSetup, SimulatedProgram, cluster_keeps_state,
-};
-use glomers_toolchains::coverage::{Probes, program_for};
+use glomers_simulator::programs::{ProgramCluster, Server, SimulatedProgram, cluster_keeps_state};
+use glomers_toolchains::coverage::{self, Probes};
 use glomers_toolchains::program::{Native, Unsupported};
 
 use super::server::ServerSource;
@@ -50,10 +48,8 @@ pub struct ProgramSubject {
     pub name: PluginName,
     /// The compiled program that the nodes run.
     pub program: SimulatedProgram,
-    /// The server's client program and files, if the program is a server.
+    /// The server's client program and configuration, if the program is a server.
     pub server: Option<Server>,
-    /// How a server's nodes start.
-    pub setup: ServerSetup,
     pub(super) optimizer: Optimizer,
 }
 
@@ -61,11 +57,11 @@ impl ProgramSubject {
     /// Creates the subject for a program that speaks Maelstrom's protocol directly, without a client program.
     pub fn new(name: PluginName, program: SimulatedProgram) -> ProgramSubject {
         let optimizer = Optimizer::new(&program.executable, None);
-        ProgramSubject { name, program, server: None, setup: ServerSetup::default(), optimizer }
+        ProgramSubject { name, program, server: None, optimizer }
     }
 
     fn nodes(&self, test: &Test) -> ProgramCluster<'_> {
-        self.setup.cluster(&self.program, self.server.as_ref(), test)
+        ProgramCluster::new(&self.program, self.server.as_ref(), test)
     }
 }
 
@@ -89,11 +85,6 @@ impl Source for ProgramSource {
         ("--program", &self.0)
     }
 
-    fn complete(&self, spec: &mut TestSpec, is_replay: bool) {
-        spec.process_model
-            .get_or_insert(if is_replay { ProcessModel::V1 } else { ProcessModel::LATEST }.number());
-    }
-
     fn load(
         &self,
         request: &Request,
@@ -103,9 +94,8 @@ impl Source for ProgramSource {
     ) -> Result<Arc<dyn Subject>> {
         let path = &self.0;
         let advice = |native: &_| native_test(native, spec, &request.arguments);
-        let model = spec.process_model.and_then(ProcessModel::numbered).unwrap_or(ProcessModel::LATEST);
-        let built = loader.build_program(path, model, &advice)?;
-        components::remember(&built.hash, image(&built.executable));
+        let built = loader.build_program(path, &advice)?;
+        components::remember(&built.hash, built.executable.image());
         let options = process_options(spec, &request.arguments);
         let name = PluginName { name: path.display().to_string(), hash: Some(built.hash) };
         let program =
@@ -152,7 +142,7 @@ impl Subject for ProgramSubject {
     }
 
     fn fingerprint(&self) -> Option<String> {
-        self.server.is_none().then(|| code_hash(&self.program.executable).to_string())
+        self.server.is_none().then(|| self.program.executable.code_hash().to_string())
     }
 
     fn native_advice(&self) -> Option<&str> {
@@ -190,9 +180,8 @@ impl Subject for ProgramSubject {
             bail!("it cannot measure a server; remove --coverage");
         }
         let (executable, probes) = loader.during(BUILD_ACTIVITY, || -> Result<_> {
-            let model = self.program.executable.model();
-            let built = program_for(Path::new(&self.name.name), model)?;
-            Ok((Executable::command(&Cache::for_user(), &built.wasm)?.with_model(model), built.probes))
+            let built = coverage::program(Path::new(&self.name.name))?;
+            Ok((Executable::command(&Cache::for_user(), &built.wasm)?, built.probes))
         })?;
         let program = SimulatedProgram { executable, ..self.program.clone() };
         Ok((Arc::new(ProgramSubject::new(self.name.clone(), program)), probes))
@@ -241,7 +230,7 @@ fn native_test(native: &Native, spec: &TestSpec, arguments: &[OsString]) -> Stri
 /// The spec without the options that need the simulator.
 fn for_processes(spec: &TestSpec) -> TestSpec {
     let (mut options, default) = (TestOptions::clone(spec), TestOptions::default());
-    (options.env, options.scheduling_jitter, options.swarm, options.process_model) = Default::default();
+    (options.env, options.scheduling_jitter, options.swarm) = Default::default();
     (options.invariant, options.invariants, options.final_invariant) = Default::default();
     (options.strategies, options.vary, options.slow_timers) = Default::default();
     (options.max_memory, options.event_timeout) = (default.max_memory, default.event_timeout);

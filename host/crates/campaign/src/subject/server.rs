@@ -9,10 +9,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::{Context, Result, bail, ensure};
-use glomers_programs::{ProcessModel, properties};
 use glomers_protocol::HOST;
 use glomers_simulator::Test;
-use glomers_simulator::programs::{FirstNode, Placeholders, Server, ServerSetup, SimulatedProgram, Startup};
+use glomers_simulator::programs::{FirstNode, Placeholders, Server, SimulatedProgram, Startup};
 use glomers_simulator::workload::Definition;
 use glomers_toolchains::program::Native;
 use serde::de::value::MapAccessDeserializer;
@@ -23,7 +22,7 @@ use self::client::ClientTable;
 use super::program::{CAPABILITIES, ProgramSubject, command_line, process_options};
 use super::{Capabilities, Optimizer, Source, Subject};
 use crate::trial::scenario::PluginName;
-use crate::trial::spec::{TestSpec, toml_file};
+use crate::trial::spec::{TestSpec, stored, toml_file};
 use crate::{Loader, Request};
 
 /// The maximum size of a file that is copied onto a server's nodes.
@@ -105,15 +104,12 @@ impl<'de> Visitor<'de> for ClientVisitor {
 }
 
 impl ServerTable {
-    fn startup(&self, model: ProcessModel) -> Startup {
+    fn startup(&self) -> Startup {
         match (self.start, &self.client) {
             (Some(Start::Together), _) => Startup::Together,
             (Some(Start::InTurn), _) => Startup::InTurn,
             (None, Client::BuiltIn(client)) if client.join.is_some() => Startup::InTurn,
             _ if self.first.is_some() => Startup::InTurn,
-            // Under older process models, the host did not restart a server that exited during startup. Keep
-            // that behaviour, so that stored schedules replay as recorded.
-            (None, Client::Program(_)) if !properties(model).supervises_servers => Startup::Unsupervised,
             _ => Startup::Together,
         }
     }
@@ -150,7 +146,8 @@ impl ServerSource {
         }
         let Some(table) = toml_file::read::<File>(file)?.server else { return Ok(None) };
         let place = |key: &str| format!("{}, `{key}` of [server]", file.display());
-        let mut defaults: TestSpec = table.flags.parse().with_context(|| place("flags"))?;
+        let mut defaults: TestSpec =
+            stored::without_retired(&table.flags).parse().with_context(|| place("flags"))?;
         let none = FirstTable::default();
         let first = table.first.as_ref().unwrap_or(&none);
         for (key, args) in
@@ -283,12 +280,6 @@ impl Source for ServerSource {
         Some(&self.defaults)
     }
 
-    /// Defaults to the latest process model, even in a replay. Recorded schedules of a server always name
-    /// their model, so a schedule without a model was written by hand.
-    fn complete(&self, spec: &mut TestSpec, _is_replay: bool) {
-        spec.process_model.get_or_insert(ProcessModel::LATEST.number());
-    }
-
     fn load(
         &self,
         request: &Request,
@@ -297,8 +288,6 @@ impl Source for ServerSource {
         loader: &dyn Loader,
     ) -> Result<Arc<dyn Subject>> {
         let ServerTable { package, client, args, env, files, first, .. } = &self.table;
-        let model = spec.process_model.and_then(ProcessModel::numbered).unwrap_or(ProcessModel::LATEST);
-        ensure!(properties(model).has_sockets, "a server needs sockets; remove --process-model 1");
         let command_line = |args: &[String]| {
             let mut arguments = command_line(&request.arguments);
             arguments.splice(1..1, args.iter().cloned());
@@ -332,10 +321,10 @@ impl Source for ServerSource {
             Client::Program(path) => self.beside(path),
             Client::BuiltIn(_) => client::unpack()?,
         };
-        let client = loader.build_program(&client, model, &advice).with_context(|| place("client"))?;
+        let client = loader.build_program(&client, &advice).with_context(|| place("client"))?;
         let built = match is_package_path(package) {
-            true => loader.build_program(&self.beside(package), model, &advice),
-            false => loader.build_go_package(&self.beside("."), package, model, &advice),
+            true => loader.build_program(&self.beside(package), &advice),
+            false => loader.build_go_package(&self.beside("."), package, &advice),
         };
         let built = built.with_context(|| place("package"))?;
         for (key, program) in [("package", &built), ("client", &client)] {
@@ -367,8 +356,13 @@ impl Source for ServerSource {
             name,
             optimizer: Optimizer::new(&built.executable, Some(&client.executable)),
             program: program(built.executable, options),
-            server: Some(Server { client: program(client.executable, client_options), files }),
-            setup: ServerSetup { has_built_in_client, first, startup: self.table.startup(model) },
+            server: Some(Server {
+                client: program(client.executable, client_options),
+                files,
+                has_built_in_client,
+                first,
+                startup: self.table.startup(),
+            }),
         }))
     }
 }

@@ -3,8 +3,8 @@
 use glomers_runtime::guest::Change;
 use glomers_runtime::node::disk::Contents;
 
-use super::{DiskCommand, Entry, FileSystem, SECTOR};
-use crate::{ProcessModel, mix};
+use super::{DiskRequest, Entry, FileSystem, SECTOR};
+use crate::mix;
 
 /// A way to damage a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -21,11 +21,10 @@ impl Damage {
     pub fn apply(
         self,
         disk: &Contents,
-        model: ProcessModel,
         is_spared: impl Fn(&str) -> bool,
         seed: u64,
     ) -> Option<(Vec<Change>, String)> {
-        let mut system = FileSystem::recover(disk, usize::MAX, model);
+        let mut system = FileSystem::recover(disk, usize::MAX);
         let file = |(path, name): (&String, &super::Name)| {
             let Entry::File(inode) = name.entry else { return None };
             // Damage to the zeros of a preallocated file would test little.
@@ -39,7 +38,7 @@ impl Damage {
         let (path, inode, used) = files.get(mix(seed).checked_rem(files.len() as u64)? as usize)?;
         let (offset, bit) = ((mix(!seed) % *used as u64) as usize, mix(seed ^ 1) % 8);
         system.now_ns = system.files[inode].times.modified_ns;
-        system.commands.clear();
+        system.requests.clear();
         let text = match self {
             Damage::BitFlip => {
                 system.write(*inode, offset, &[system.files[inode].data[offset] ^ 1 << bit]).ok()?;
@@ -51,8 +50,8 @@ impl Damage {
                 format!("{path:?} is cut from {length} to {offset} bytes")
             }
         };
-        let changes = system.commands.into_iter().flat_map(|command| match command {
-            DiskCommand::Write(changes) => changes,
+        let changes = system.requests.into_iter().flat_map(|request| match request {
+            DiskRequest::Write(changes) => changes,
             _ => Vec::new(),
         });
         Some((changes.collect(), text))

@@ -3,8 +3,7 @@
 use glomers_runtime::guest::Change;
 
 use super::path::{Ending, Path, ancestors, is_below, split};
-use super::{DiskCommand, Entry, File, FileError, FileSystem, Inode, NAME_BYTES, Name, SECTOR, Times};
-use crate::properties;
+use super::{DiskRequest, Entry, File, FileError, FileSystem, Inode, NAME_BYTES, Name, SECTOR, Times};
 
 /// The positions of `.` and `..` in a listing.
 const DOTS: [(u64, &str); 2] = [(1, "."), (2, "..")];
@@ -27,25 +26,17 @@ impl FileSystem {
     /// and other changes to the directory do not move it.
     pub fn list(&self, path: &str, after: u64) -> Vec<ListEntry<'_>> {
         let names = self.below(path).filter(|(name, _)| !name.contains('/'));
-        let mut list: Vec<_> = if !properties(self.model).has_hashed_listings {
-            let inode = |entry| if let Entry::File(inode) = entry { inode } else { Inode::MAX };
-            let numbered = (1..).zip(names.map(|(name, found)| (name, found.entry)));
-            numbered
-                .map(|(position, (name, entry))| ListEntry { position, name, entry, inode: inode(entry) })
-                .collect()
-        } else {
-            let dots = DOTS.into_iter().zip([path, split(path).0]);
-            let dots =
-                dots.filter_map(|((position, name), path)| Some((position, name, self.names.get(path)?)));
-            let all = dots.chain(names.map(|(name, found)| (found.position, name, found)));
-            all.map(|(position, name, found)| ListEntry {
+        let dots = DOTS.into_iter().zip([path, split(path).0]);
+        let dots = dots.filter_map(|((position, name), path)| Some((position, name, self.names.get(path)?)));
+        let all = dots.chain(names.map(|(name, found)| (found.position, name, found)));
+        let mut list: Vec<_> = all
+            .map(|(position, name, found)| ListEntry {
                 position,
                 name,
                 entry: found.entry,
                 inode: found.inode,
             })
-            .collect()
-        };
+            .collect();
         list.retain(|entry| entry.position > after);
         list.sort_unstable_by_key(|entry| entry.position);
         list
@@ -74,18 +65,18 @@ impl FileSystem {
         if self.names.contains_key(path) {
             return Ok(());
         }
-        let first = self.commands.len();
+        let first = self.requests.len();
         let created = self.assume_parents(path).and_then(|()| self.create_file(path));
         created.and_then(|inode| self.write(inode, 0, bytes)).map_err(|error| match error {
             FileError::Limit(stop) => stop.to_string(),
             _ => format!("cannot be given the file {path:?}, because its directory cannot be created"),
         })?;
-        let changes = self.commands.drain(first..).flat_map(|command| match command {
-            DiskCommand::Write(changes) | DiskCommand::Repair(changes) => changes,
-            DiskCommand::Sync(..) | DiskCommand::Writeback(_) => Vec::new(),
+        let changes = self.requests.drain(first..).flat_map(|request| match request {
+            DiskRequest::Write(changes) | DiskRequest::Repair(changes) => changes,
+            DiskRequest::Sync(..) | DiskRequest::Writeback(_) => Vec::new(),
         });
-        let repair = DiskCommand::Repair(changes.collect());
-        self.commands.push(repair);
+        let repair = DiskRequest::Repair(changes.collect());
+        self.requests.push(repair);
         Ok(())
     }
 
@@ -106,15 +97,12 @@ impl FileSystem {
     pub fn assume_parents(&mut self, path: &str) -> Result<(), FileError> {
         for directory in ancestors(path) {
             match self.names.get(directory) {
-                Some(name) if !name.is_assumed && properties(self.model).assumes_parent_directories => break,
+                Some(name) if !name.is_assumed => break,
                 Some(_) => {}
-                None if !properties(self.model).assumes_parent_directories => {
-                    self.create_directory(directory)?
-                }
                 None => {
                     self.check_new(directory)?;
                     self.add_name(directory, Entry::Directory).is_assumed = true;
-                    self.commands.push(DiskCommand::Repair(vec![self.name_record(directory)]));
+                    self.requests.push(DiskRequest::Repair(vec![self.name_record(directory)]));
                 }
             }
         }
@@ -199,10 +187,6 @@ impl FileSystem {
 
     /// Checks a rename in the order that Linux does, and returns whether it moves a directory.
     fn check_rename(&self, from: &Path, to: &Path) -> Result<bool, FileError> {
-        let is_strict = properties(self.model).has_strict_file_errors;
-        if !is_strict {
-            self.find(from)?;
-        }
         self.check_parent(&from.text)?;
         self.check_parent(&to.text)?;
         if [from, to].iter().any(|path| path.ending == Ending::Dot) {
@@ -213,7 +197,7 @@ impl FileSystem {
             Err(FileError::NotDirectory)
         } else if from.text == "/" && to.text != "/" || is_below(&to.text, &from.text) {
             Err(FileError::Invalid)
-        } else if is_strict && is_below(&from.text, &to.text) {
+        } else if is_below(&from.text, &to.text) {
             Err(FileError::NotEmpty)
         } else {
             Ok(is_directory)

@@ -1,7 +1,6 @@
 //! Path resolution.
 
 use super::{Entry, FileError, FileSystem};
-use crate::properties;
 
 /// The longest path and the longest name, as on Linux.
 pub const MAX_PATH: usize = 4096;
@@ -33,19 +32,16 @@ pub enum Ending {
 impl FileSystem {
     /// Resolves a path against a directory. `..` never leaves the root.
     pub fn resolve(&self, directory: &str, path: &str) -> Result<Path, FileError> {
-        let is_strict = properties(self.model).has_strict_file_errors;
         if path.len() > MAX_PATH {
             return Err(FileError::NameTooLong);
         }
-        if is_strict && path.is_empty() {
+        if path.is_empty() {
             return Err(FileError::NotFound);
         }
         let start = if path.starts_with('/') { "/" } else { directory };
         let (mut text, mut ending) = (start.to_owned(), Ending::Name);
         for name in path.split('/').filter(|name| !name.is_empty()) {
-            if is_strict {
-                self.check_step(&text, name)?;
-            }
+            self.check_step(&text, name)?;
             match name {
                 "." => {}
                 ".." => text.truncate(split(&text).0.len()),
@@ -56,7 +52,7 @@ impl FileSystem {
         if ending == Ending::Name && path.ends_with('/') {
             ending = Ending::Slash;
         }
-        Ok(Path { text, ending: if is_strict { ending } else { Ending::Name } })
+        Ok(Path { text, ending })
     }
 
     /// Checks one step of a resolution. A missing directory is left to the operation, which may create it.

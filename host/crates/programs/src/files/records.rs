@@ -1,27 +1,23 @@
 //! The format of files on a disk, and their recovery after a crash.
 //!
 //! The disk has one key for each name (`/data/log`, whose value is the file's label or the kind of directory) and one for each
-//! sector (`log#3 at 512`). After the first process model, each value starts with the time of the last change.
+//! sector (`log#3 at 512`). Each value starts with the time of the last change.
 
 use glomers_runtime::guest::Change;
 use glomers_runtime::node::disk::Contents;
 
-use super::path::{ancestors, split};
-use super::{DiskCommand, Entry, File, FileSystem, Inode, SECTOR, Times};
-use crate::{ProcessModel, properties};
+use super::path::split;
+use super::{DiskRequest, Entry, File, FileSystem, Inode, SECTOR, Times};
 
 /// The records of a directory that the program created, and of one that the simulator assumed to exist.
 const DIRECTORY: &str = "";
 const ASSUMED_DIRECTORY: &str = "assumed";
 
-impl FileSystem {
-    fn value(&self, time_ns: u64, bytes: &[u8]) -> Vec<u8> {
-        match properties(self.model).has_file_metadata {
-            false => bytes.to_vec(),
-            true => [&time_ns.to_le_bytes(), bytes].concat(),
-        }
-    }
+fn record(time_ns: u64, bytes: &[u8]) -> Vec<u8> {
+    [&time_ns.to_le_bytes(), bytes].concat()
+}
 
+impl FileSystem {
     /// The change that stores a name.
     pub(super) fn name_record(&self, path: &str) -> Change {
         let name = &self.names[path];
@@ -31,42 +27,38 @@ impl FileSystem {
             Entry::Damaged => (0, "damaged"),
             Entry::File(inode) => (self.files[&inode].times.modified_ns, &*self.files[&inode].label),
         };
-        Change { key: path.into(), value: Some(self.value(time_ns, label.as_bytes())) }
+        Change { key: path.into(), value: Some(record(time_ns, label.as_bytes())) }
     }
 
     /// The change that stores a sector as it is now, or deletes it if it lies beyond the end.
     pub(super) fn sector_record(&self, inode: Inode, sector: usize) -> Change {
         let (File { label, data, times, .. }, start) = (&self.files[&inode], sector * SECTOR);
         let bytes = data.get(start..data.len().min(start + SECTOR)).filter(|bytes| !bytes.is_empty());
-        let value = bytes.map(|bytes| self.value(times.modified_ns, bytes));
+        let value = bytes.map(|bytes| record(times.modified_ns, bytes));
         Change { key: format!("{label} at {start}").into(), value }
     }
 
     /// Reads the files that are on a disk.
-    pub fn recover(disk: &Contents, max_bytes: usize, model: ProcessModel) -> FileSystem {
-        let mut system = FileSystem::empty(max_bytes, model);
+    pub fn recover(disk: &Contents, max_bytes: usize) -> FileSystem {
+        let mut system = FileSystem::empty(max_bytes);
         let mut orphans = Vec::new();
         // Keys are sorted, so a directory comes before its names.
         for (key, value) in disk.entries() {
             let key = String::from_utf8_lossy(key);
             let (time_ns, value) = match value.and_then(<[u8]>::split_first_chunk) {
-                Some((time, rest)) if properties(model).has_file_metadata => {
-                    (u64::from_le_bytes(*time), Some(rest))
-                }
-                _ => (0, value),
+                Some((time, rest)) => (u64::from_le_bytes(*time), Some(rest)),
+                None => (0, value),
             };
             if !key.starts_with('/') {
                 system.recover_sector(&key, value, time_ns);
-            } else if !properties(model).drops_orphaned_names
-                || matches!(system.entry(split(&key).0), Ok(Entry::Directory | Entry::Damaged))
-            {
+            } else if matches!(system.entry(split(&key).0), Ok(Entry::Directory | Entry::Damaged)) {
                 system.recover_name(&key, value, time_ns);
             } else {
                 orphans.push(Change { key: key.as_bytes().to_vec(), value: None });
             }
         }
         // The crash lost the directory of these names. They must not return if it is created again.
-        system.commands.extend((!orphans.is_empty()).then_some(DiskCommand::Repair(orphans)));
+        system.requests.extend((!orphans.is_empty()).then_some(DiskRequest::Repair(orphans)));
         system.next_inode += system.files.keys().next_back().unwrap_or(&0);
         system.files.retain(|_, file| file.names > 0);
         system.data_bytes = system.files.values().map(|file| file.data.len()).sum();
@@ -87,11 +79,6 @@ impl FileSystem {
         };
         let name = self.add_name(path, entry);
         (name.times, name.is_assumed) = (Times::at(time_ns), label.as_deref() == Some(ASSUMED_DIRECTORY));
-        for directory in ancestors(path) {
-            if !self.names.contains_key(directory) {
-                self.add_name(directory, Entry::Directory);
-            }
-        }
     }
 
     fn recover_sector(&mut self, key: &str, value: Option<&[u8]>, time_ns: u64) -> Option<()> {

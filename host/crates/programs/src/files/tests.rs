@@ -6,7 +6,7 @@ use super::*;
 const ROOM: usize = 1 << 20;
 
 fn recover(disk: &Contents) -> FileSystem {
-    FileSystem::recover(disk, ROOM, ProcessModel::LATEST)
+    FileSystem::recover(disk, ROOM)
 }
 
 fn plain(path: &str) -> Path {
@@ -15,10 +15,10 @@ fn plain(path: &str) -> Path {
 
 /// Applies the pending writes for which `is_kept` holds, as a crash would.
 fn flush(system: &mut FileSystem, disk: &mut Contents, mut is_kept: impl FnMut(usize) -> bool) {
-    for (place, request) in std::mem::take(&mut system.commands).iter().enumerate() {
+    for (place, request) in std::mem::take(&mut system.requests).iter().enumerate() {
         match request {
-            DiskCommand::Write(_) if !is_kept(place) => {}
-            DiskCommand::Write(changes) | DiskCommand::Repair(changes) => {
+            DiskRequest::Write(_) if !is_kept(place) => {}
+            DiskRequest::Write(changes) | DiskRequest::Repair(changes) => {
                 changes.iter().for_each(|change| disk.apply(change))
             }
             _ => {}

@@ -4,11 +4,10 @@
 use std::collections::BTreeMap;
 
 use wasmparser::{Name, NameSectionReader};
-use wasmtime::{Caller, Linker, Result};
+use wasmtime::{Linker, Result};
 
 use crate::exit::Stop;
 use crate::memory::Guest;
-use crate::properties;
 use crate::threads::MODULE;
 
 /// A replacement is named with this prefix, followed by the last segment of the function's path.
@@ -82,12 +81,8 @@ fn path_in_std(name: &str) -> Option<String> {
 }
 
 pub(crate) fn link(linker: &mut Linker<Guest>) -> Result<()> {
-    linker.func_wrap(MODULE, "gap", |caller: Caller<'_, Guest>, number: u32| -> Result<()> {
-        // In the first model the function runs and fails.
-        let gap = GAPS
-            .get(number as usize)
-            .filter(|_| properties(caller.data().thread().kernel().model).stops_at_wasi_gaps);
-        gap.map_or(Ok(()), |(_, feature)| Err(Stop::missing(feature).into()))
+    linker.func_wrap(MODULE, "gap", |number: u32| -> Result<()> {
+        GAPS.get(number as usize).map_or(Ok(()), |(_, feature)| Err(Stop::missing(feature).into()))
     })?;
     Ok(())
 }

@@ -6,11 +6,10 @@
 
 use wasm_encoder::{BlockType, Instruction, MemArg};
 use wasmparser::{Name, NameMap, NameSectionReader};
-use wasmtime::{Caller, Linker, Result};
+use wasmtime::{Linker, Result};
 
 use crate::exit::Stop;
 use crate::memory::Guest;
-use crate::properties;
 use crate::threads::MODULE;
 
 /// Where the threads share the largest stack size. In a Rust module this is the far end of the main thread's stack.
@@ -88,10 +87,7 @@ impl Stacks {
 }
 
 pub(crate) fn link(linker: &mut Linker<Guest>) -> Result<()> {
-    linker.func_wrap(MODULE, "stack_overflow", |caller: Caller<'_, Guest>| -> Result<()> {
-        if !properties(caller.data().thread().kernel().model).detects_stack_overflow {
-            return Ok(());
-        }
+    linker.func_wrap(MODULE, "stack_overflow", || -> Result<()> {
         let reason = "overflowed the stack of a thread. Look for infinite recursion, or give spawned threads more than their 512 KiB (--env RUST_MIN_STACK=BYTES)";
         Err(Stop::Unsupported(reason.to_owned()).into())
     })?;

@@ -21,9 +21,6 @@ pub(super) fn link(system: &mut LinkerInstance<'_, Guest>) -> Result<()> {
         let thread = context.data().thread().clone();
         Box::new(async move { Ok((read_clock(&thread).await.monotonic_ns as f64 / 1e9,)) })
     })?;
-    system.func_wrap("model", |context, (): ()| {
-        Ok((u32::from(context.data().thread().kernel().model.number()),))
-    })?;
     system.func_wrap("random", |context, (count,): (u32,)| Ok((random(&context, count.into())?,)))?;
     system.func_wrap("exit", |_, (status,): (u32,)| -> Result<()> { Err(Stop::Status(status).into()) })?;
     system.func_wrap("unsupported", |_, (reason,): (String,)| -> Result<()> {

@@ -19,7 +19,7 @@ const BUSY_ONE_IN: u64 = 8;
 const MAX_BUSY_NS: u64 = 200_000;
 
 /// The choices of one machine.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Boundaries {
     pub seed: u64,
 }

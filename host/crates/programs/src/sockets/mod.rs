@@ -24,7 +24,6 @@ use glomers_traffic::segment::{Kind, Segment};
 
 use self::outbox::Outbox;
 use self::timers::Options;
-use super::{ProcessModel, properties};
 
 /// The time that a segment takes over loopback.
 const LOOPBACK_NS: u64 = 20_000;
@@ -68,8 +67,6 @@ struct Datagrams {
 pub struct Stack {
     hosts: Arc<Hosts>,
     address: Ipv4Addr,
-    /// The model of the process that last used it.
-    model: ProcessModel,
     sockets: BTreeMap<SocketId, Socket>,
     /// The options of sockets that are no connections. A connection inherits those of its socket or its listener.
     options: BTreeMap<SocketId, Options>,
@@ -80,7 +77,7 @@ pub struct Stack {
     loopback: VecDeque<(u64, Flow, Segment)>,
     /// Window updates for other machines, each with the time at which it leaves.
     updates: VecDeque<(u64, Flow, Segment)>,
-    /// The connections that a power failure has ended, and that the machine has not reset at its restart.
+    /// The connections that a power failure has ended.
     severed: BTreeSet<Flow>,
     /// The connections that were ever requested, by their machine and number, so that a duplicate opens no second one.
     requested: BTreeSet<(Ipv4Addr, u32)>,
@@ -103,7 +100,6 @@ impl SharedStack {
         SharedStack(Arc::new(Mutex::new(Stack {
             hosts,
             address,
-            model: ProcessModel::V2,
             sockets: BTreeMap::new(),
             options: BTreeMap::new(),
             flows: BTreeMap::new(),
@@ -141,9 +137,8 @@ fn is_probe(segment: &Segment) -> bool {
 
 impl Stack {
     /// Prepares for a new process. The seed decides where its reads, and those of its peers, end.
-    pub(super) fn configure(&mut self, model: ProcessModel, seed: u64) {
-        self.model = model;
-        self.outbox.boundaries = properties(model).has_short_reads.then_some(Boundaries { seed });
+    pub(super) fn configure(&mut self, seed: u64) {
+        self.outbox.boundaries = Boundaries { seed };
     }
 
     /// Handles a segment from another machine.
@@ -203,18 +198,10 @@ impl Stack {
         self.outbox.take(is_loopback);
     }
 
-    /// Forgets all sockets without a word to their peers.
+    /// Forgets all sockets without a word to their peers, which find out with their next segment or probe after the restart.
     pub fn power_off(&mut self) {
         self.severed.extend(self.outbox.clear().into_iter().filter(|flow| !is_loopback(flow)));
         (self.sockets, self.options, self.flows, self.loopback, self.updates) = Default::default();
-    }
-
-    /// Starts the machine. The peers of its old connections find out with their next segment or probe. In a model without
-    /// half-open connections, it resets them now.
-    pub fn power_on(&mut self) {
-        if !properties(self.model).has_half_open_connections {
-            std::mem::take(&mut self.severed).into_iter().for_each(|flow| self.outbox.reset(flow));
-        }
     }
 
     /// A loopback port that was dialled, and on which nothing has ever listened. On a real machine, another program may.
@@ -248,15 +235,12 @@ impl Stack {
 
     /// Runs the timers of the connections with other machines. Returns whether one has timed out, or its reader has woken up.
     fn advance_connections(&mut self, now_ns: u64) -> bool {
-        let (has_timeouts, mut has_changed) = (properties(self.model).has_tcp_timeouts, false);
+        let mut has_changed = false;
         self.due_ns = None;
         for socket in self.sockets.values_mut() {
             let Socket::Stream(connection) = socket else { continue };
             has_changed |= connection.advance_reader(now_ns);
-            if has_timeouts
-                && !is_loopback(&connection.flow)
-                && connection.advance_timers(now_ns, &mut self.outbox)
-            {
+            if !is_loopback(&connection.flow) && connection.advance_timers(now_ns, &mut self.outbox) {
                 self.flows.remove(&connection.flow);
                 has_changed = true;
             }
@@ -279,17 +263,13 @@ impl Stack {
             (Kind::Connect, _) => self.answer_request(flow),
             (_, Some(Socket::Stream(connection))) => {
                 if kind == Kind::Data && connection.reader == Reader::Awake && !connection.is_readable() {
-                    let boundaries = self.outbox.boundaries;
-                    let delay_ns =
-                        boundaries.and_then(|choices| choices.reader_delay_ns(&flow, &segment.bytes));
+                    let delay_ns = self.outbox.boundaries.reader_delay_ns(&flow, &segment.bytes);
                     connection.reader = delay_ns.map_or(Reader::Awake, Reader::BusyFor);
                 }
                 connection.receive(segment);
             }
             (Kind::Data | Kind::Accept, _) => self.outbox.reset(flow),
-            (Kind::Shutdown | Kind::Window, _) if properties(self.model).has_half_open_connections => {
-                self.reset_if_unknown(flow)
-            }
+            (Kind::Shutdown | Kind::Window, _) => self.reset_if_unknown(flow),
             (Kind::Close, _) => self.outbox.forget(flow),
             _ => {}
         }
@@ -307,7 +287,7 @@ impl Stack {
 
     fn answer_request(&mut self, flow: Flow) {
         // The answer to the first request may have been lost with the power.
-        if properties(self.model).has_half_open_connections && self.severed.remove(&flow) {
+        if self.severed.remove(&flow) {
             return self.outbox.send(flow, Kind::Refuse, 0, &[]);
         }
         if !self.requested.insert((*flow.peer.ip(), flow.number)) {

@@ -36,8 +36,7 @@ pub(super) struct Outbox {
     stalls: BTreeMap<Flow, Stall>,
     /// The connections whose segments must arrive. That includes a closed one, until its peer has closed too.
     live: BTreeSet<Flow>,
-    /// Present if reads can be short.
-    pub boundaries: Option<Boundaries>,
+    pub boundaries: Boundaries,
 }
 
 impl Outbox {
@@ -85,12 +84,11 @@ impl Outbox {
 
     /// Where a new segment begins within a write. Many small writes become at most two segments, unless they fill packets.
     fn cut(&mut self, flow: Flow, offset: u64, bytes: &[u8]) -> Option<usize> {
-        let boundaries = self.boundaries?;
         let queued = self.joinable(flow, offset, bytes.len()).map_or(0, |last| last.bytes.len());
         let is_data = |(other, segment): &&(Flow, Segment)| *other == flow && segment.kind == Kind::Data;
         let may_leave =
             queued > 0 && !self.stalls.contains_key(&flow) && self.ready.iter().filter(is_data).count() == 1;
-        boundaries.cut(&flow, queued, may_leave, bytes)
+        self.boundaries.cut(&flow, queued, may_leave, bytes)
     }
 
     /// Sends a keepalive probe, which is data without bytes.

@@ -18,10 +18,10 @@ struct Pair {
 }
 
 impl Pair {
-    fn new(model: ProcessModel) -> Pair {
+    fn new() -> Pair {
         let hosts = Arc::new(Hosts::new(&["a".to_owned(), "b".to_owned()], false));
         let stacks = [0, 1].map(|node| SharedStack::new(Arc::clone(&hosts), Hosts::node_address(node)));
-        stacks.iter().for_each(|stack| stack.lock().configure(model, 1));
+        stacks.iter().for_each(|stack| stack.lock().configure(1));
         Pair { stacks, now_ns: 0 }
     }
 
@@ -68,11 +68,7 @@ impl Pair {
 
     /// A pair with the two ends of a connection. Every segment has arrived twice.
     fn connected() -> (Pair, SocketId, SocketId) {
-        Pair::connected_in(ProcessModel::LATEST)
-    }
-
-    fn connected_in(model: ProcessModel) -> (Pair, SocketId, SocketId) {
-        let mut pair = Pair::new(model);
+        let mut pair = Pair::new();
         let (listener, client) = (pair.listen(), pair.dial());
         pair.run(2);
         let server = pair.at(1).accept(listener).unwrap();
@@ -135,21 +131,6 @@ fn a_writer_waits_for_a_slow_reader() {
 }
 
 #[test]
-fn in_the_second_model_a_power_failure_is_silent_until_the_restart_resets_the_peer() {
-    let (mut pair, client, server) = Pair::connected_in(ProcessModel::V2);
-    pair.at(1).send(server, b"never sent", None).unwrap();
-    pair.run(0);
-    pair.at(1).power_off();
-    pair.run(1);
-    assert_eq!(pair.read(0, client), Err(SocketError::WouldBlock));
-    pair.at(1).power_on();
-    pair.run(0);
-    pair.run(1);
-    assert_eq!(pair.read(0, client), Err(SocketError::Reset));
-    assert_eq!(pair.at(0).send(client, b"x", None), Err(SocketError::BrokenPipe));
-}
-
-#[test]
 fn the_end_of_a_process_closes_its_sockets_at_once() {
     let (mut pair, client, server) = Pair::connected();
     pair.at(1).send(server, b"last", None).unwrap();
@@ -192,7 +173,7 @@ fn a_half_closed_connection_still_gets_its_reply() {
 
 #[test]
 fn datagrams_keep_their_bounds_and_are_not_sent_again() {
-    let mut pair = Pair::new(ProcessModel::LATEST);
+    let mut pair = Pair::new();
     let [sender, receiver] = [0, 1].map(|node| pair.at(node).open(Protocol::Udp));
     let to = SocketAddrV4::new(Hosts::node_address(1), PORT);
     pair.at(1).bind(receiver, to).unwrap();

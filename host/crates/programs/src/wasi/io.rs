@@ -8,7 +8,6 @@ use crate::descriptors::{Descriptor, ROOT, Target};
 use crate::files::{Inode, Status};
 use crate::kernel::{IDLE_CALL, Kernel};
 use crate::memory::{Guest, Memory, enter};
-use crate::properties;
 
 /// WASI's `fdflags`. `SYNC` covers both `dsync` and `sync`.
 const APPEND: u16 = 1;
@@ -78,10 +77,8 @@ pub(super) fn link(linker: &mut Linker<Guest>) -> Result<()> {
 
 fn link_attributes(linker: &mut Linker<Guest>) -> Result<()> {
     define!(linker, "fd_fdstat_get", |kernel, memory, fd: u32, out: u32| {
-        let model = kernel.model;
         let Descriptor { target, flags, .. } = descriptor(kernel, fd)?;
         let denied = match target {
-            _ if !properties(model).has_strict_file_errors => 0,
             Target::File { access, .. } => {
                 (u64::from(!access.can_read) * READ) | (u64::from(!access.can_write) * WRITE)
             }
@@ -101,8 +98,7 @@ fn link_attributes(linker: &mut Linker<Guest>) -> Result<()> {
     });
     define!(linker, "fd_filestat_set_size", |kernel, _, fd: u32, length: u64| {
         descriptor(kernel, fd)?;
-        let errno = if properties(kernel.model).has_strict_file_errors { Errno::INVAL } else { Errno::BADF };
-        let inode = writable(kernel, fd).map_err(|_| errno)?;
+        let inode = writable(kernel, fd).map_err(|_| Errno::INVAL)?;
         Ok(kernel.files.resize(inode, size(length))?)
     });
     define!(linker, "fd_allocate", |kernel, _, fd: u32, offset: u64, length: u64| {

@@ -9,7 +9,6 @@ use crate::descriptors::{Access, Target};
 use crate::files::{Ending, Entry, FileError, MAX_PATH, Path};
 use crate::kernel::Kernel;
 use crate::memory::{Guest, Memory, enter};
-use crate::properties;
 
 /// WASI's `oflags`.
 pub const CREATE: u32 = 1;
@@ -134,15 +133,11 @@ pub fn find(kernel: &Kernel, path: &Path) -> Result<Target, FileError> {
 
 pub fn rename(kernel: &mut Kernel, from: &Path, to: &Path) -> Result<(), FileError> {
     kernel.files.rename(from, to)?;
-    if properties(kernel.model).tracks_renamed_directories {
-        kernel.descriptors.rename(&from.text, &to.text);
-    }
+    kernel.descriptors.rename(&from.text, &to.text);
     Ok(())
 }
 
-pub fn open(kernel: &mut Kernel, path: &Path, how: u32, mut access: Access) -> Result<Target, FileError> {
-    let is_strict = properties(kernel.model).has_strict_file_errors;
-    access.can_read |= !is_strict;
+pub fn open(kernel: &mut Kernel, path: &Path, how: u32, access: Access) -> Result<Target, FileError> {
     if how & CREATE != 0 && path.ending == Ending::Slash {
         kernel.files.entry(path.parent())?;
         return Err(FileError::IsDirectory);
@@ -160,7 +155,7 @@ pub fn open(kernel: &mut Kernel, path: &Path, how: u32, mut access: Access) -> R
         found => found?,
     };
     match target {
-        Target::Directory(_) if how & (CREATE | TRUNCATE) != 0 || is_strict && access.can_write => {
+        Target::Directory(_) if how & (CREATE | TRUNCATE) != 0 || access.can_write => {
             Err(FileError::IsDirectory)
         }
         Target::File { .. } if how & ONLY_DIRECTORY != 0 => Err(FileError::NotDirectory),

@@ -1,13 +1,13 @@
 //! The client program of a simulated server. It is an ordinary Maelstrom program on a separate machine, which
 //! faults never target.
 
-use glomers_programs::{self as program, DiskCommand, Options, Process, SharedStack, Stop};
+use glomers_programs::{self as program, DiskRequest, Options, Process, SharedStack, Stop};
 use glomers_runtime::node::disk::Contents;
 use smol_str::SmolStr;
 
 use super::clock::Clock;
 use super::streams::{Ending, Streams};
-use super::{Server, ServerSetup, SimulatedProgram};
+use super::{Server, SimulatedProgram};
 use crate::cluster::{Death, Output};
 use crate::log::Line;
 
@@ -45,8 +45,9 @@ impl Client {
         event(process);
         let mut has_synced = true;
         while std::mem::take(&mut has_synced) {
-            for command in process.run_for_disk(self.clock.read(now_ns), &mut self.output) {
-                if let DiskCommand::Sync(call, _) = command {
+            process.run(self.clock.read(now_ns), &mut self.output);
+            for request in self.output.disk.drain(..) {
+                if let DiskRequest::Sync(call, _) = request {
                     process.synced(call);
                     has_synced = true;
                 }
@@ -66,18 +67,13 @@ impl Client {
 
     /// Passes the client's messages to `take`. If the client has exited, returns the reason as a phrase that
     /// follows the node's name.
-    pub fn drain(
-        &mut self,
-        server: &Server,
-        setup: &ServerSetup,
-        take: &mut dyn FnMut(Output<'_>),
-    ) -> Option<Death> {
+    pub fn drain(&mut self, server: &Server, take: &mut dyn FnMut(Output<'_>)) -> Option<Death> {
         let exit = self.process.as_ref().and_then(Process::exit);
-        self.streams.read_stdout(&server.client, &self.output.stdout, exit.is_some(), take);
+        self.streams.read_stdout(&self.output.stdout, exit.is_some(), take);
         self.output.stdout.clear();
         let Ending { predicate, details, .. } = self.streams.ending(exit?, &server.client);
         // The built-in client exits with status 1 if a check fails, and its last line names the check.
-        let is_mismatch = setup.has_built_in_client && matches!(exit?.stop, Stop::Status(1));
+        let is_mismatch = server.has_built_in_client && matches!(exit?.stop, Stop::Status(1));
         if let Some(line) = self.streams.log.last().filter(|_| is_mismatch) {
             self.process = None;
             let reason = format!("failed a check of [server.client] before the load: {}", line.text);

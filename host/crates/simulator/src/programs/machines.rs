@@ -1,6 +1,6 @@
 //! Connects the network stacks and the client programs of a [`ProgramCluster`] to the event loop.
 
-use glomers_programs::{Damage, Process, SharedStack, properties};
+use glomers_programs::{Damage, Process, SharedStack};
 use glomers_runtime::node::disk::Disk;
 use glomers_traffic::segment::{Segment, client_of};
 
@@ -52,12 +52,8 @@ impl Machines for ProgramCluster<'_> {
         self.server.is_some()
     }
 
-    fn can_calm(&self) -> bool {
-        self.has_sockets && properties(self.program.executable.model()).has_calm_machines
-    }
-
     fn startup(&self) -> Startup {
-        self.setup.startup
+        self.server.map_or(Startup::Unsupervised, |server| server.startup)
     }
 
     fn has_given_up(&self, node: usize) -> bool {
@@ -143,12 +139,10 @@ impl Machines for ProgramCluster<'_> {
             FileDamage::Truncation => Damage::Truncation,
         };
         let is_provided = |path: &str| {
-            self.server
-                .is_some_and(|server| self.setup.files_of(server, node).any(|(given, _)| given == path))
+            self.server.is_some_and(|server| server.files_of(node).any(|(given, _)| given == path))
         };
         let disk = &mut self.nodes[node].disk;
-        let (changes, text) =
-            damage.apply(disk.contents(), self.program.executable.model(), is_provided, seed)?;
+        let (changes, text) = damage.apply(disk.contents(), is_provided, seed)?;
         changes.iter().for_each(|change| disk.contents().apply(change));
         disk.write_through(changes);
         Some(text)

@@ -21,11 +21,10 @@ use self::client::Client;
 use self::clock::Clock;
 use self::pipe::Pipe;
 pub use self::placeholders::Placeholders;
-pub use self::server::{FirstNode, Server, ServerSetup};
+pub use self::server::{FirstNode, Server};
 pub use crate::machines::Startup;
 use glomers_programs::{
-    self as program, DiskCommand, Executable, Hosts, Options, Preemption, Process, SharedStack, Stop,
-    pending_upgrade, properties,
+    self as program, DiskRequest, Executable, Hosts, Options, Preemption, Process, SharedStack, Stop,
 };
 use glomers_protocol::interface::Origin;
 use glomers_runtime::guest::TrapCause;
@@ -70,7 +69,6 @@ pub struct SimulatedProgram {
 pub struct ProgramCluster<'p> {
     program: &'p SimulatedProgram,
     server: Option<&'p Server>,
-    setup: &'p ServerSetup,
     options: Options,
     /// The mean latency between nodes.
     latency_ms: u64,
@@ -115,46 +113,22 @@ struct Slot {
 }
 
 impl<'p> ProgramCluster<'p> {
-    /// Creates the cluster for a test, without starting any node.
-    pub fn new(program: &'p SimulatedProgram, test: &Test) -> Self {
-        ProgramCluster::with_server(program, None, test)
-    }
-
-    /// Like [`Self::new`]. If `server` is given, `program` is a network server, and a client program speaks
-    /// Maelstrom's protocol for it.
-    #[doc(hidden)]
-    pub fn with_server(program: &'p SimulatedProgram, server: Option<&'p Server>, test: &Test) -> Self {
-        // An operation takes about a message and a reply for each node.
-        let operations = test.rate * test.time_limit_ns as f64 / 1e9;
-        program.executable.prepare_for((2.0 * operations * test.options.nodes.len() as f64) as u64);
-        server.iter().for_each(|server| server.client.executable.prepare_for(0));
-        ProgramCluster::with_setup(program, server, &server::DEFAULT_SETUP, test)
-    }
-
-    fn with_setup(
-        program: &'p SimulatedProgram,
-        server: Option<&'p Server>,
-        setup: &'p ServerSetup,
-        test: &Test,
-    ) -> Self {
+    /// Creates the cluster for a test, without starting any node. If `server` is given, `program` is a network
+    /// server, and a client program speaks Maelstrom's protocol for it.
+    pub fn new(program: &'p SimulatedProgram, server: Option<&'p Server>, test: &Test) -> Self {
         let preemption = match test.scheduling_jitter_ns {
             0 => IDLE_MACHINE,
             max_delay_ns => Preemption { one_in: BUSY_ONE_IN, max_delay_ns },
         };
         let (names, has_sockets) = (&test.options.nodes, program.executable.has_sockets());
-        let model = program.executable.model();
-        let new_disk = || match properties(model).syncs_each_file {
-            false => SimulatedDisk::new(program.options.disk),
-            true => SimulatedDisk::with_ordered_keys(program.options.disk),
-        };
         let slot = |(index, name): (u64, &String)| Slot {
             name: name.into(),
             process: None,
             starts: 0,
             now_ns: 0,
             clock: Clock::new(test.seed.stream("clock offset", index).random_range(0..MAX_CLOCK_OFFSET_NS)),
-            disk: new_disk(),
-            input: Pipe::new(model, test, index),
+            disk: SimulatedDisk::with_ordered_keys(program.options.disk),
+            input: Pipe::new(test, index),
             output: program::Output::default(),
             streams: Streams::default(),
             trap_cause: None,
@@ -170,7 +144,6 @@ impl<'p> ProgramCluster<'p> {
         ProgramCluster {
             program,
             server,
-            setup,
             options,
             latency_ms: test.options.latency_ms,
             seed: test.seed,
@@ -204,7 +177,7 @@ impl<'p> ProgramCluster<'p> {
         self.events += 1;
         event(process);
         input.wake_up_ns = None;
-        let commands = process.run_for_disk(clock.read(now_ns), output);
+        process.run(clock.read(now_ns), output);
         self.has_read_back |= disk.is_used() && process.has_read_back();
         if self.server.is_some() {
             streams.read_both(process, output, name, now_ns);
@@ -213,16 +186,16 @@ impl<'p> ProgramCluster<'p> {
             streams.read_stderr(&output.stderr, process.exit().is_some(), name, now_ns);
         }
         output.stderr.clear();
-        for command in commands {
-            if let DiskCommand::Write(changes) | DiskCommand::Repair(changes) = &command {
+        for request in output.disk.drain(..) {
+            if let DiskRequest::Write(changes) | DiskRequest::Repair(changes) = &request {
                 changes.iter().for_each(|change| disk.contents().apply(change));
             }
-            self.has_synced |= matches!(command, DiskCommand::Sync(..));
-            match command {
-                DiskCommand::Write(changes) => disk.write(changes, true),
-                DiskCommand::Repair(changes) => disk.write_through(changes),
-                DiskCommand::Sync(call, scope) => disk.sync_keys(call, |key| scope.covers(key)),
-                DiskCommand::Writeback(call) => _ = disk.sync(call),
+            self.has_synced |= matches!(request, DiskRequest::Sync(..));
+            match request {
+                DiskRequest::Write(changes) => disk.write(changes, true),
+                DiskRequest::Repair(changes) => disk.write_through(changes),
+                DiskRequest::Sync(call, scope) => disk.sync_keys(call, |key| scope.covers(key)),
+                DiskRequest::Writeback(call) => _ = disk.sync(call),
             }
         }
         self.busy.push(node);
@@ -234,25 +207,24 @@ impl<'p> ProgramCluster<'p> {
     fn create_process(&mut self, node: usize, seed: u64) -> Process {
         let (slot, executable) = (&mut self.nodes[node], &self.program.executable);
         let placeholders = Placeholders { nodes: &self.names, node };
-        let expanded = self.server.is_some().then(|| self.setup.options_of(placeholders, &self.options));
+        let expanded = self.server.map(|server| server.options_of(placeholders, &self.options));
         let mut process =
             Process::new(executable, expanded.as_ref().unwrap_or(&self.options), seed, slot.disk.contents());
         if self.has_sockets {
             let stack = slot
                 .stack
                 .get_or_insert_with(|| SharedStack::new(Arc::clone(&self.hosts), Hosts::node_address(node)));
-            stack.lock().power_on();
             process.attach(stack.clone());
         }
         if let Some(server) = self.server {
             process.close_input();
-            self.setup
-                .files_of(server, node)
+            server
+                .files_of(node)
                 .for_each(|(path, bytes)| process.provide_file(path, &placeholders.expand_file(bytes)));
             slot.client.get_or_insert_with(|| {
                 let stack = SharedStack::new(Arc::clone(&self.hosts), Hosts::client_address(node));
                 let seed = self.seed.stream("client program", node as u64).next_u64();
-                let options = self.setup.client_options(server, placeholders, self.latency_ms);
+                let options = server.client_options(placeholders, self.latency_ms);
                 Client::new(client_of(&slot.name).into(), &server.client, &options, seed, stack)
             });
         }
@@ -266,7 +238,7 @@ impl<'p> ProgramCluster<'p> {
             self.nodes.iter().flat_map(|slot| &slot.client).map(|client| client.events).sum();
         let client = self.server.map(|server| (&server.client, client_events));
         for (program, events) in client.into_iter().chain([(self.program, self.events)]) {
-            if let Some(upgrade) = pending_upgrade(&program.executable) {
+            if let Some(upgrade) = program.executable.pending_upgrade() {
                 upgrade.record(time.mul_f64(events as f64 / (self.events + client_events).max(1) as f64));
             }
         }
@@ -284,7 +256,6 @@ impl<'p> ProgramCluster<'p> {
 /// Runs the test to detect whether a program keeps state in files, that is, syncs them or reads them after a
 /// restart. Merely writing a log file does not count.
 /// `new` creates a cluster for each run.
-#[doc(hidden)]
 pub fn cluster_keeps_state<'p>(new: impl Fn() -> ProgramCluster<'p>, test: &Test) -> bool {
     let run = |cluster: &mut ProgramCluster<'_>| {
         if let Ok(mut workload) = test.workload.begin(&test.options) {
@@ -337,7 +308,7 @@ impl Cluster for ProgramCluster<'_> {
             slot.process.iter_mut().for_each(|process| process.write_input(&line));
             return;
         }
-        for part in line.chunks(slot.input.part_bytes(now_ns, line.len())) {
+        for part in line.chunks(slot.input.part_bytes(now_ns)) {
             self.run(node, now_ns, |process| process.write_input(part));
         }
     }
@@ -365,9 +336,7 @@ impl Cluster for ProgramCluster<'_> {
         for node in self.busy.drain(..) {
             let slot = &mut self.nodes[node];
             let exit = slot.process.as_ref().and_then(Process::exit);
-            slot.streams.read_stdout(self.program, &slot.output.stdout, exit.is_some(), &mut |output| {
-                take(node, output)
-            });
+            slot.streams.read_stdout(&slot.output.stdout, exit.is_some(), &mut |output| take(node, output));
             slot.output.stdout.clear();
             slot.disk.asked.drain(..).for_each(|call| take(node, Output::Sync(call)));
             if let Some(exit) = exit {
@@ -379,7 +348,7 @@ impl Cluster for ProgramCluster<'_> {
             }
             // Only the server is under test, so its client's death ends the run without a verdict.
             if let (Some(client), Some(server)) = (&mut slot.client, self.server)
-                && let Some(death) = client.drain(server, self.setup, &mut |output| take(node, output))
+                && let Some(death) = client.drain(server, &mut |output| take(node, output))
             {
                 slot.trap_cause = Some(TrapCause::Unsupported);
                 take(node, Output::Death(death));
@@ -409,7 +378,7 @@ impl Cluster for ProgramCluster<'_> {
 
     fn requested_sleep_ns(&mut self, node: usize, _delay_ns: u64) -> Option<u64> {
         let slot = &self.nodes[node];
-        program::goroutine_sleep_ns(slot.process.as_ref().filter(|_| slot.input.wake_up_ns.is_none())?)
+        slot.process.as_ref().filter(|_| slot.input.wake_up_ns.is_none())?.goroutine_sleep_ns()
     }
 
     fn blocked_tasks(&mut self, node: usize) -> Vec<(String, Vec<String>)> {
@@ -417,7 +386,7 @@ impl Cluster for ProgramCluster<'_> {
             1 => (format!("1 goroutine waits {reason}"), frames),
             _ => (format!("{count} goroutines wait {reason}"), frames),
         };
-        self.nodes[node].process.iter_mut().flat_map(program::goroutine_stacks).map(describe).collect()
+        self.nodes[node].process.iter_mut().flat_map(Process::goroutine_stacks).map(describe).collect()
     }
 
     fn written(&mut self, node: usize) -> Written {
@@ -436,7 +405,7 @@ impl Cluster for ProgramCluster<'_> {
         }
         self.run(node, self.nodes[node].now_ns, Process::close_input);
         let slot = &mut self.nodes[node];
-        slot.streams.read_stdout(self.program, &slot.output.stdout, true, &mut |_| {});
+        slot.streams.read_stdout(&slot.output.stdout, true, &mut |_| {});
         self.kill(node);
     }
 

@@ -1,13 +1,10 @@
 //! A server that knows nothing of Maelstrom: its configuration for each node, and its client program.
 
-use std::sync::LazyLock;
-
 use glomers_programs::Options;
 
-use super::{Placeholders, ProgramCluster, SimulatedProgram, Startup};
-use crate::Test;
+use super::{Placeholders, SimulatedProgram, Startup};
 
-/// The client program and files that accompany a server's [`SimulatedProgram`]. The server's arguments and
+/// The client program, files and startup rules that accompany a server's [`SimulatedProgram`]. The server's arguments and
 /// environment may contain placeholders.
 #[derive(Clone)]
 pub struct Server {
@@ -15,12 +12,6 @@ pub struct Server {
     pub client: SimulatedProgram,
     /// The files on a new node's disk, by their absolute paths. Those that are text may have placeholders.
     pub files: Vec<(String, Vec<u8>)>,
-}
-
-/// How the nodes and the clients of a [`Server`] start. It is a separate type because a released struct
-/// cannot gain fields.
-#[derive(Clone, Default)]
-pub struct ServerSetup {
     /// Whether the client is the built-in one, whose arguments have placeholders too.
     pub has_built_in_client: bool,
     /// The overrides for the first node.
@@ -40,21 +31,7 @@ pub struct FirstNode {
     pub files: Vec<(String, Vec<u8>)>,
 }
 
-/// The setup of a cluster that was created without one.
-pub(super) static DEFAULT_SETUP: LazyLock<ServerSetup> = LazyLock::new(ServerSetup::default);
-
-impl ServerSetup {
-    /// Creates a test's cluster with this setup. The caller decides when to compile the programs with
-    /// optimization.
-    pub fn cluster<'p>(
-        &'p self,
-        program: &'p SimulatedProgram,
-        server: Option<&'p Server>,
-        test: &Test,
-    ) -> ProgramCluster<'p> {
-        ProgramCluster::with_setup(program, server, self, test)
-    }
-
+impl Server {
     /// Builds one node's options from `common`, by applying the first node's overrides and expanding
     /// placeholders.
     pub(super) fn options_of(&self, placeholders: Placeholders<'_>, common: &Options) -> Options {
@@ -73,13 +50,8 @@ impl ServerSetup {
 
     /// Builds the options of one node's client. The built-in client gets the latency, from which it derives
     /// its timeout as the workload does.
-    pub(super) fn client_options(
-        &self,
-        server: &Server,
-        placeholders: Placeholders<'_>,
-        latency_ms: u64,
-    ) -> Options {
-        let mut options = server.client.options.clone();
+    pub(super) fn client_options(&self, placeholders: Placeholders<'_>, latency_ms: u64) -> Options {
+        let mut options = self.client.options.clone();
         if self.has_built_in_client {
             options.arguments.iter_mut().for_each(|text| *text = placeholders.expand(text));
             options.arguments.push(format!("latency={latency_ms}"));
@@ -87,12 +59,8 @@ impl ServerSetup {
         options
     }
 
-    pub(super) fn files_of<'s>(
-        &'s self,
-        server: &'s Server,
-        node: usize,
-    ) -> impl Iterator<Item = &'s (String, Vec<u8>)> {
+    pub(super) fn files_of(&self, node: usize) -> impl Iterator<Item = &(String, Vec<u8>)> {
         let own = if node == 0 { self.first.files.as_slice() } else { &[] };
-        server.files.iter().filter(move |(path, _)| own.iter().all(|(other, _)| other != path)).chain(own)
+        self.files.iter().filter(move |(path, _)| own.iter().all(|(other, _)| other != path)).chain(own)
     }
 }

@@ -1,13 +1,13 @@
 //! Converts a simulated program's output into messages, log lines and a crash report.
 
-use glomers_programs::{self as program, Exit, Process, Stop, output_order, properties};
+use glomers_programs::{self as program, Exit, Process, Stop};
 use glomers_runtime::guest::TrapCause;
 use smol_str::SmolStr;
 
 use super::SimulatedProgram;
 use crate::cluster::{Death, Output, Written};
 use crate::log::{Level, Line, Origin};
-use crate::stdio::{Capture, LineBuffer, read_exact_line, read_line};
+use crate::stdio::{Capture, LineBuffer, read_line};
 
 /// Bytes of standard error kept for each node. Later lines are dropped.
 const MAX_LOG: usize = 64 << 20;
@@ -62,20 +62,12 @@ impl Streams {
 
     /// Parses stdout bytes, and passes the messages to `take`. With `is_end`, an unterminated last line is
     /// parsed too.
-    pub fn read_stdout(
-        &mut self,
-        program: &SimulatedProgram,
-        bytes: &[u8],
-        is_end: bool,
-        take: &mut dyn FnMut(Output<'_>),
-    ) {
+    pub fn read_stdout(&mut self, bytes: &[u8], is_end: bool, take: &mut dyn FnMut(Output<'_>)) {
         let Streams { stdout, capture, .. } = self;
-        let is_lenient = properties(program.executable.model()).parses_lines_leniently;
-        let parse = if is_lenient { read_line } else { read_exact_line };
         capture.count_stdout(bytes.len());
         let mut read = |line: &[u8]| {
             capture.add_line(Origin::Stdout, line);
-            if let Some(reason) = parse(line, take) {
+            if let Some(reason) = read_line(line, take) {
                 capture.add_junk(line, &reason);
             }
         };
@@ -93,7 +85,7 @@ impl Streams {
     /// a log too, and may hold the reason for its exit.
     pub fn read_both(&mut self, process: &Process, output: &program::Output, node: &SmolStr, now_ns: u64) {
         let (mut stdout, mut stderr) = (&output.stdout[..], &output.stderr[..]);
-        for (origin, length) in output_order(process) {
+        for (origin, length) in process.output_order() {
             let rest = if origin == Origin::Stdout { &mut stdout } else { &mut stderr };
             let bytes = rest.split_off(..length).expect("the output has the bytes of the last run");
             self.read_log(origin, bytes, false, node, now_ns);
@@ -150,9 +142,7 @@ impl Streams {
         };
         let (is_unported, is_stubbed) = (mentions(&RUST_UNSUPPORTED), mentions(&[GO_UNSUPPORTED]));
         // A negative number would not fit a 64-bit `usize` either, so it is not the simulator's fault.
-        let has_overflowed = properties(program.executable.model()).checks_integer_overflow
-            && mentions(&RUST_OVERFLOW)
-            && !mentions(&["integer `-"]);
+        let has_overflowed = mentions(&RUST_OVERFLOW) && !mentions(&["integer `-"]);
         let last_words =
             words.reason.map(|reason| format!("; its last output: {reason}")).unwrap_or_default();
         let frames = match &exit.stop {

@@ -99,7 +99,7 @@ impl Loop<'_> {
     /// work on a machine that is slower than its timeouts.
     pub(super) fn are_machines_calm(&mut self) -> bool {
         self.world.network.is_calm
-            && self.nodes.cluster.machines().is_some_and(|machines| machines.can_calm())
+            && self.nodes.cluster.machines().is_some_and(|machines| machines.has_sockets())
     }
 
     pub(super) fn plan_turn(&mut self, node: usize) {

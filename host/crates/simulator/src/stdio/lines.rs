@@ -32,20 +32,6 @@ pub fn read_line(line: &[u8], take: &mut dyn FnMut(Output<'_>)) -> Option<String
     fault.or(read_bytes(rest, take))
 }
 
-/// Like [`read_line`], but drops a line that is not exactly one message in standard JSON, as the first two
-/// process models do.
-#[cfg(feature = "wasm")]
-pub(crate) fn read_exact_line(line: &[u8], take: &mut dyn FnMut(Output<'_>)) -> Option<String> {
-    let text = String::from_utf8_lossy(line);
-    let (kind, reason) = match Envelope::parse(text.as_bytes()) {
-        Err(reason @ Malformed::Followed(_)) => (Kind::MoreThanAMessage, reason),
-        Err(reason @ (Malformed::Json(_) | Malformed::Mistyped("body", _))) => (Kind::NotAMessage, reason),
-        _ => return read_bytes(line, take),
-    };
-    take(offence(kind, format!("a line of its output is not a message: {reason}"), &text));
-    Some(reason.to_string())
-}
-
 fn read_bytes(line: &[u8], take: &mut dyn FnMut(Output<'_>)) -> Option<String> {
     let text = String::from_utf8_lossy(line);
     if matches!(text, Cow::Owned(_)) {

@@ -7,6 +7,4 @@ mod lines;
 
 pub use self::buffer::LineBuffer;
 pub use self::capture::Capture;
-#[cfg(feature = "wasm")]
-pub(crate) use self::lines::read_exact_line;
 pub use self::lines::{line_of, read_line};

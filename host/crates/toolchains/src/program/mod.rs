@@ -18,7 +18,7 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
-use glomers_programs::{Executable, ProcessModel};
+use glomers_programs::Executable;
 use glomers_protocol::watch;
 use glomers_runtime::guest::Cache;
 
@@ -27,7 +27,6 @@ pub use self::stack_paths::StackPaths;
 pub use self::variant::Variant;
 use super::queue::Turn;
 use super::{Inputs, Language, Missing, from_here};
-pub use crate::compat::build;
 
 /// A program that is ready to simulate.
 #[derive(Clone)]
@@ -94,46 +93,19 @@ struct Module {
 /// [`Variant`]).
 ///
 /// The error is an [`Unsupported`] if a limitation of the simulator prevents the build.
-pub fn build_for(path: &Path, model: ProcessModel) -> Result<Program> {
-    let program = compile(path, model)?;
-    Ok(Program { executable: program.executable.with_model(model), ..program })
-}
-
-/// Loads the [`glomers_programs::image`] of an earlier build, without its source files. It has no native command.
-pub fn restore(image: Vec<u8>, model: ProcessModel) -> Result<Program> {
-    let native = Native::placeholder();
-    let program = if wasmparser::Parser::is_core_wasm(&image) {
-        load(Module { wasm: image, native, notes: Vec::new() })?
-    } else {
-        let source = String::from_utf8(image)?;
-        let interpreter =
-            if python::is_image(&source) { python::interpreter()? } else { javascript::interpreter(model)? };
-        script::program(&interpreter, &source, native)?
-    };
-    Ok(Program { executable: program.executable.with_model(model), ..program })
-}
-
-/// Builds the Go `main` package with the import path `package`, such as `go.etcd.io/etcd/server/v3`. Go
-/// resolves the import path from `directory`.
-pub fn build_go_package(directory: &Path, package: &str, model: ProcessModel) -> Result<Program> {
-    let program = load(go::build_package(&crate::canonical(directory)?, package, model)?)
-        .with_context(|| format!("cannot use {package}"))?;
-    Ok(Program { executable: program.executable.with_model(model), ..program })
-}
-
-fn compile(path: &Path, model: ProcessModel) -> Result<Program> {
+pub fn build(path: &Path) -> Result<Program> {
     let variant = Variant::find(path)?;
     let source = &variant.source;
     let module = match detect(source) {
-        Some(Kind::Go) => build_or_reuse(&variant, model, || go::build(&variant, model, None))?,
-        Some(Kind::Rust) => build_or_reuse(&variant, model, || rust::build(&variant, model, None))?,
+        Some(Kind::Go) => build_or_reuse(&variant, || go::build(&variant, None))?,
+        Some(Kind::Rust) => build_or_reuse(&variant, || rust::build(&variant, None))?,
         _ if variant.features.is_some() => bail!(
             "cannot find {}; a list after `@` selects Cargo features or Go build tags, and {} has neither",
             path.display(),
             shown(source)
         ),
         Some(Kind::Python) => return python::build(source),
-        Some(Kind::JavaScript) => return javascript::build(source, model),
+        Some(Kind::JavaScript) => return javascript::build(source),
         Some(Kind::Wasm) => Module {
             wasm: fs::read(source).with_context(|| format!("cannot read {}", path.display()))?,
             native: Native::placeholder(),
@@ -144,15 +116,31 @@ fn compile(path: &Path, model: ProcessModel) -> Result<Program> {
     load(module).with_context(|| format!("cannot use {}", path.display()))
 }
 
+/// Loads the [`Executable::image`] of an earlier build, without its source files. It has no native command.
+pub fn restore(image: Vec<u8>) -> Result<Program> {
+    let native = Native::placeholder();
+    if wasmparser::Parser::is_core_wasm(&image) {
+        load(Module { wasm: image, native, notes: Vec::new() })
+    } else {
+        let source = String::from_utf8(image)?;
+        let interpreter =
+            if python::is_image(&source) { python::interpreter()? } else { javascript::interpreter()? };
+        script::program(&interpreter, &source, native)
+    }
+}
+
+/// Builds the Go `main` package with the import path `package`, such as `go.etcd.io/etcd/server/v3`. Go
+/// resolves the import path from `directory`.
+pub fn build_go_package(directory: &Path, package: &str) -> Result<Program> {
+    load(go::build_package(&crate::canonical(directory)?, package)?)
+        .with_context(|| format!("cannot use {package}"))
+}
+
 /// Acquires the build lock for `variant.source`, then calls `build`. If another process starts and finishes
 /// the same build while this one waits for the lock, returns that build's result instead.
-fn build_or_reuse(
-    variant: &Variant,
-    model: ProcessModel,
-    build: impl FnOnce() -> Result<Module>,
-) -> Result<Module> {
+fn build_or_reuse(variant: &Variant, build: impl FnOnce() -> Result<Module>) -> Result<Module> {
     let requested_at = watch::now();
-    let Some(turn) = Turn::wait(&variant.source, &format!("{variant:?} {}", model.number())) else {
+    let Some(turn) = Turn::wait(&variant.source, &format!("{variant:?}")) else {
         return build();
     };
     if let Some((_, (build, command, notes), wasm)) =

@@ -4,11 +4,11 @@ use super::super::boundaries::PACKET_BYTES;
 use super::*;
 
 /// The sizes of the first segment for these writes, over many seeds.
-fn first_sizes(model: ProcessModel, writes: &[usize]) -> BTreeSet<usize> {
+fn first_sizes(writes: &[usize]) -> BTreeSet<usize> {
     let size = |seed| {
-        let (pair, client, _) = Pair::connected_in(model);
+        let (pair, client, _) = Pair::connected();
         let mut stack = pair.at(0);
-        stack.configure(model, seed);
+        stack.configure(seed);
         writes.iter().for_each(|length| _ = stack.send(client, &vec![7; *length], None).unwrap());
         let sizes: Vec<_> =
             stack.take_segments(pair.now_ns).map(|(_, segment)| segment.bytes.len()).collect();
@@ -27,8 +27,7 @@ fn a_read_ends_only_after_a_packet_or_a_write() {
         (&[1000, 1000], &[1000, PACKET_BYTES, 2000]),
         (&[10; 100], &[10, 1000]),
     ] {
-        assert_eq!(Vec::from_iter(first_sizes(ProcessModel::V3, writes)), sizes);
-        assert_eq!(first_sizes(ProcessModel::V2, writes), BTreeSet::from([writes.iter().sum::<usize>()]));
+        assert_eq!(Vec::from_iter(first_sizes(writes)), sizes);
     }
 }
 

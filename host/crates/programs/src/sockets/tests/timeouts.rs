@@ -35,11 +35,6 @@ impl Pair {
         self.at(0).send(client, b"hello", None).unwrap();
         assert_eq!(self.failure(0, client, 1, 1), None);
     }
-
-    fn restart(&self, node: usize) {
-        self.at(node).power_off();
-        self.at(node).power_on();
-    }
 }
 
 #[test]
@@ -70,7 +65,7 @@ fn an_answered_probe_forgives_the_lost_ones() {
 
 #[test]
 fn a_connection_inherits_keepalive_from_its_listener() {
-    let mut pair = Pair::new(ProcessModel::LATEST);
+    let mut pair = Pair::new();
     let listener = pair.listen();
     pair.set(1, listener, &[(KEEPALIVE, 1), (IDLE, 10), (INTERVAL, 1)]);
     let client = pair.dial();
@@ -91,19 +86,17 @@ fn options_have_the_ranges_of_linux() {
 }
 
 #[test]
-fn a_dial_and_unacknowledged_data_time_out_except_in_the_second_model() {
-    for (model, has_timeouts) in [(ProcessModel::V2, false), (ProcessModel::V3, true)] {
-        let after = |seconds| has_timeouts.then_some((SocketError::TimedOut, seconds));
-        let mut pair = Pair::new(model);
-        let socket = pair.dial();
-        assert_eq!(pair.failure(0, socket, 0, 1000), after(127));
-        for (user_timeout_ms, seconds) in [(0, 924), (3000, 3)] {
-            let (mut pair, client, _) = Pair::connected_in(model);
-            // Keepalive does not run while data is unacknowledged.
-            pair.set(0, client, &[(KEEPALIVE, 1), (IDLE, 1), (INTERVAL, 1), (USER_TIMEOUT, user_timeout_ms)]);
-            pair.at(0).send(client, b"lost", None).unwrap();
-            assert_eq!(pair.failure(0, client, 0, 1000), after(seconds));
-        }
+fn a_dial_and_unacknowledged_data_time_out() {
+    let after = |seconds| Some((SocketError::TimedOut, seconds));
+    let mut pair = Pair::new();
+    let socket = pair.dial();
+    assert_eq!(pair.failure(0, socket, 0, 1000), after(127));
+    for (user_timeout_ms, seconds) in [(0, 924), (3000, 3)] {
+        let (mut pair, client, _) = Pair::connected();
+        // Keepalive does not run while data is unacknowledged.
+        pair.set(0, client, &[(KEEPALIVE, 1), (IDLE, 1), (INTERVAL, 1), (USER_TIMEOUT, user_timeout_ms)]);
+        pair.at(0).send(client, b"lost", None).unwrap();
+        assert_eq!(pair.failure(0, client, 0, 1000), after(seconds));
     }
 }
 
@@ -116,7 +109,7 @@ fn a_connection_to_a_restarted_machine_is_half_open_until_it_is_used() {
     ];
     for use_it in uses {
         let (mut pair, client, _) = Pair::connected();
-        pair.restart(1);
+        pair.at(1).power_off();
         assert_eq!(pair.failure(0, client, 1, 1000), None);
         use_it(&pair, client);
         assert_eq!(pair.failure(0, client, 1, 10), Some((SocketError::Reset, 0)));
@@ -128,12 +121,12 @@ fn a_blocked_writer_and_a_dialler_notice_a_restart() {
     let (mut pair, client, _) = Pair::connected();
     pair.at(0).send(client, &vec![0; WINDOW_BYTES as usize], None).unwrap();
     assert_eq!(pair.failure(0, client, 1, 1000), None, "a slow reader is no failure");
-    pair.restart(1);
+    pair.at(1).power_off();
     assert!(matches!(pair.failure(0, client, 1, 3), Some((SocketError::Reset, _))));
 
     pair.listen();
     let (socket, mut copies) = (pair.dial(), [1, 0].into_iter());
     pair.step(&mut ChaCha8Rng::seed_from_u64(1), || copies.next().unwrap());
-    pair.restart(1);
+    pair.at(1).power_off();
     assert_eq!(pair.failure(0, socket, 1, 10), Some((SocketError::Refused, 1)));
 }

@@ -18,7 +18,6 @@ use std::process::Command;
 use std::time::UNIX_EPOCH;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
-use glomers_programs::{ProcessModel, properties};
 use glomers_protocol::watch;
 use serde::Deserialize;
 
@@ -70,15 +69,14 @@ struct Attempt {
 
 impl Attempt {
     /// Returns the sets of build options to try, in order. Setting the `appengine` build tag comes before
-    /// translating Linux-only packages for WASI. That order keeps the output byte-identical for programs that
-    /// need only the tag.
-    fn all(model: ProcessModel, has_port: bool) -> Vec<Attempt> {
+    /// translating Linux-only packages for WASI. A program that needs only the tag is then built
+    /// from its own sources.
+    fn all(has_port: bool) -> Vec<Attempt> {
         let stock = Attempt { has_overlay: false, has_appengine_tag: false, may_port: false };
         let patched = Attempt { has_overlay: true, ..stock };
         let tagged = |attempt| Attempt { has_appengine_tag: true, ..attempt };
         let mut attempts = if has_port { Vec::new() } else { vec![patched, tagged(patched)] };
-        attempts.extend(properties(model).ports_go_packages.then_some(Attempt { may_port: true, ..patched }));
-        attempts.extend([stock, tagged(stock)]);
+        attempts.extend([Attempt { may_port: true, ..patched }, stock, tagged(stock)]);
         attempts
     }
 }
@@ -107,47 +105,37 @@ struct Substitutes {
 }
 
 /// Builds a Go program. If `probes` is given, inserts coverage probes and records them there.
-pub(super) fn build(
-    variant: &Variant,
-    model: ProcessModel,
-    mut probes: Option<&mut Probes>,
-) -> Result<Module> {
+pub(super) fn build(variant: &Variant, mut probes: Option<&mut Probes>) -> Result<Module> {
     let source = &variant.source;
     let mut build = Build::new(directory_of(source))?;
     let cache = BuildDirectory::open(source)?;
     let environment = build.isolate(source, &cache.path)?;
     build.add_tags(variant.features.as_deref().unwrap_or_default(), &environment)?;
     build.enter_package(source)?;
-    let module = with_verified_output(&cache.path, model, |products| {
+    let module = with_verified_output(&cache.path, |products| {
         build.first_that_compiles(source, |build| {
-            build.finish(source, &environment, products, model, probes.as_deref_mut())
+            build.finish(source, &environment, products, probes.as_deref_mut())
         })
     })?;
     Ok(build.with_toolchain_note(module, &environment))
 }
 
 /// Builds the `main` package with the import path `package`, which Go resolves from `directory`.
-pub(super) fn build_package(directory: &Path, package: &str, model: ProcessModel) -> Result<Module> {
+pub(super) fn build_package(directory: &Path, package: &str) -> Result<Module> {
     let mut build = Build::new(directory)?;
     // No real path contains a NUL, so this key cannot collide with the build directory of another program.
     let cache = BuildDirectory::open(&directory.join(format!("\0{package}")))?;
     let environment = build.isolate(directory, &cache.path)?;
     build.add_tags(&[], &environment)?;
     build.select_package(package, &environment)?;
-    let finish = |products: &Path| build.finish(Path::new(package), &environment, products, model, None);
-    let module = with_verified_output(&cache.path, model, finish)?;
+    let finish = |products: &Path| build.finish(Path::new(package), &environment, products, None);
+    let module = with_verified_output(&cache.path, finish)?;
     Ok(build.with_toolchain_note(module, &environment))
 }
 
 /// Calls `build` with the output directory, after removing any damaged output of earlier builds.
-fn with_verified_output(
-    cache: &Path,
-    model: ProcessModel,
-    mut build: impl FnMut(&Path) -> Result<Module>,
-) -> Result<Module> {
-    // Use a separate output directory for each version of the simulator's behaviour (`model`), so that
-    // switching versions does not force a rebuild.
-    let products = cache.join(format!("model-{}", model.number()));
+fn with_verified_output(cache: &Path, mut build: impl FnMut(&Path) -> Result<Module>) -> Result<Module> {
+    let products = cache.join("products");
     integrity::guard(&products.with_extension("sum"), std::slice::from_ref(&products), || {
         fs::create_dir_all(&products).with_context(|| format!("cannot create {}", products.display()))?;
         build(&products)
@@ -287,11 +275,10 @@ impl Build {
         source: &Path,
         environment: &Environment,
         products: &Path,
-        model: ProcessModel,
         probes: Option<&mut Probes>,
     ) -> Result<Module> {
         let (began, has_probes) = (watch::now(), probes.is_some());
-        let result = self.try_attempts(source, environment, products, model, probes);
+        let result = self.try_attempts(source, environment, products, probes);
         let blames_tools = match &result {
             Ok(module) => !module.notes.is_empty(),
             Err(error) => error.is::<Unsupported>(),
@@ -305,7 +292,7 @@ impl Build {
             // Check the modification times of directories too, to detect removed files.
             let has_changed = |directory: &PathBuf| inputs::modified(directory) >= Some(UNIX_EPOCH + began);
             if sources.read_since(began).saved().is_some() || directories.iter().any(has_changed) {
-                return self.try_attempts(source, environment, products, model, None);
+                return self.try_attempts(source, environment, products, None);
             }
         }
         result
@@ -317,14 +304,13 @@ impl Build {
         source: &Path,
         environment: &Environment,
         products: &Path,
-        model: ProcessModel,
         probes: Option<&mut Probes>,
     ) -> Result<Module> {
-        let mut patch = Overlay::new(&environment.goroot, model);
+        let mut patch = Overlay::new(&environment.goroot);
         let mut port = Port::recall(self, environment, products)?;
         let output = products.join("program.wasm");
         let (mut first_error, mut examined) = (None, String::new());
-        for attempt in Attempt::all(model, !port.is_empty()) {
+        for attempt in Attempt::all(!port.is_empty()) {
             let Attempt { has_overlay, may_port, .. } = attempt;
             let mut substitutes = Substitutes::default();
             let result = loop {

@@ -7,17 +7,15 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
-use glomers_programs::ProcessModel;
 
 use super::parts::{self, Part};
 use super::patch::Patch;
 use super::port;
 use crate::files::update;
 
-/// The simulator's patch to the standard library of one Go installation. The patch is versioned by `model`.
+/// The simulator's patch to the standard library of one Go installation.
 pub(super) struct Overlay {
     library: PathBuf,
-    model: ProcessModel,
     /// The optional groups of edits that are in use, each with the standard library files that it changes.
     parts: Vec<(&'static Part, Vec<String>)>,
     /// For each part of the patch that could not be applied, a description of the lost behaviour.
@@ -25,9 +23,9 @@ pub(super) struct Overlay {
 }
 
 impl Overlay {
-    pub fn new(goroot: &Path, model: ProcessModel) -> Overlay {
-        let parts = parts::optional(model).map(|part| (part, Vec::new())).collect();
-        Overlay { library: goroot.join("src"), model, parts, losses: Vec::new() }
+    pub fn new(goroot: &Path) -> Overlay {
+        let parts = parts::OPTIONAL.iter().map(|part| (part, Vec::new())).collect();
+        Overlay { library: goroot.join("src"), parts, losses: Vec::new() }
     }
 
     /// Writes the patched standard library files to `cache`, and returns the path of the JSON file for
@@ -67,11 +65,11 @@ impl Overlay {
             port::add_hooks(&mut patch)?;
         }
         // If the build uses the file that emulates Linux system calls, add that file to the patch. The edits
-        // below can then adapt it to `self.model`.
+        // below can then change it.
         if let Some(copy) = ported.get(&self.library.join(port::FACADE_CALLS)) {
             patch.add(port::FACADE_CALLS, &fs::read_to_string(copy).ok()?);
         }
-        parts::required(&mut patch, self.model)?;
+        parts::required(&mut patch)?;
         self.parts.retain_mut(|(part, files)| {
             let mut extended = patch.clone();
             if (part.apply)(&mut extended).is_none() {

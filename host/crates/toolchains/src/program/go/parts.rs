@@ -2,11 +2,8 @@
 //! preempts goroutines and runs them in FIFO order. The edits insert calls to functions in the `.go.txt`
 //! files of this directory.
 //!
-//! A saved test run replays only with a byte-identical WebAssembly module. The edits are therefore versioned
-//! by `ProcessModel`, and each run records its version. Never change the edits of a released version,
-//! including the contents of `runtime.go.txt`.
-
-use glomers_programs::{ProcessModel, properties};
+//! Any change to the edits changes the compiled programs, and so the runs of the stored scenarios in
+//! `plugins/third-party`. Replay those afterwards.
 
 use super::patch::Patch;
 use super::sockets;
@@ -18,24 +15,9 @@ pub(super) struct Part {
     pub apply: fn(&mut Patch<'_>) -> Option<()>,
 }
 
-/// Returns the optional edits to Go's standard library under `model`, the version of the simulator's rules
-/// for processes. A program still runs if these edits cannot be applied.
-pub(super) fn optional(model: ProcessModel) -> impl Iterator<Item = &'static Part> {
-    let has = properties(model);
-    let groups = [
-        (has.has_optional_go_patches, COMMON),
-        (has.has_tcp_timeouts, &[Part { loss: "keepalive has no effect", apply: sockets::apply_options }]),
-        (
-            has.reports_go_stub_errors,
-            &[Part { loss: "a package's stub may look like a crash", apply: stub_errors }],
-        ),
-    ];
-    groups.into_iter().filter(|(is_used, _)| *is_used).flat_map(|(_, parts)| parts)
-}
-
-/// The optional edits to Go's standard library that are shared by every `ProcessModel` with the property
-/// `has_optional_go_patches`.
-const COMMON: &[Part] = &[
+/// The optional edits to Go's standard library, in the order in which they apply. A program still runs
+/// without them.
+pub(super) const OPTIONAL: &[Part] = &[
     Part { loss: "goroutines do not switch at atomics, and spinning on one stops the run", apply: atomics },
     Part { loss: "goroutines do not switch at sync.Map", apply: sync_map },
     Part { loss: "goroutines do not switch at channel operations that can proceed", apply: channels },
@@ -48,14 +30,16 @@ const COMMON: &[Part] = &[
     Part { loss: "os/exec, os.Pipe, os.Executable and user.Current return errors", apply: operating_system },
     Part { loss: "errors of system calls have other texts than on Linux", apply: error_texts },
     Part { loss: "a connection to a socket stops the run", apply: sockets::apply },
+    Part { loss: "keepalive has no effect", apply: sockets::apply_options },
+    Part { loss: "a package's stub may look like a crash", apply: stub_errors },
 ];
 
 /// Applies the mandatory edits to Go's standard library. If one fails, the build uses Go's unmodified
 /// runtime.
-pub(super) fn required(patch: &mut Patch<'_>, model: ProcessModel) -> Option<()> {
+pub(super) fn required(patch: &mut Patch<'_>) -> Option<()> {
     scheduling(patch)?;
     process(patch)?;
-    if properties(model).has_revised_go_locks { locks(patch) } else { first_model_locks(patch) }
+    locks(patch)
 }
 
 /// Patches Go's scheduler to shuffle its run queue and to detect busy loops. The detection counts how often a
@@ -98,21 +82,6 @@ fn process(patch: &mut Patch<'_>) -> Option<()> {
     // Reject only outgoing connections. A listener, such as pprof's, is harmless because nothing connects to
     // it.
     patch.prepend("net/net_fake.go", "socket", r#"if raddr != nil { simulatorUnsupported("sockets") }"#)
-}
-
-/// Patches Go's locks for the oldest `ProcessModel`, so that the simulator can switch goroutines before a
-/// lock is acquired, but not after it is released. Also patches atomic loads of `Bool`, `Int32` and `Int64`,
-/// so that the simulator can detect a busy loop that polls them.
-fn first_model_locks(patch: &mut Patch<'_>) -> Option<()> {
-    patch.declare("sync", "simulatorLock", "()");
-    patch.declare("sync/atomic", "simulatorPoll", "()");
-    patch.prepend("sync/mutex.go", "(m *Mutex) Lock", "simulatorLock()")?;
-    patch.prepend("sync/mutex.go", "(m *Mutex) TryLock", "simulatorLock()")?;
-    patch.prepend("sync/rwmutex.go", "(rw *RWMutex) RLock", "simulatorLock()")?;
-    for name in ["Bool", "Int32", "Int64"] {
-        patch.prepend("sync/atomic/type.go", &format!("(x *{name}) Load"), "simulatorPoll()")?;
-    }
-    Some(())
 }
 
 /// Lets the simulator switch goroutines before each lock and after each unlock. The write lock of `RWMutex`

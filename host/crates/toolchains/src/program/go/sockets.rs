@@ -49,8 +49,7 @@ pub(super) fn apply(patch: &mut Patch<'_>) -> Option<()> {
     patch.replace("syscall/syscall_wasip1.go", r#"return "wasip1""#, host_name)
 }
 
-/// Patches Go's standard library to pass socket options to the simulator. These edits are separate from
-/// [`apply`], whose output must not change: saved test runs replay only with an identical compiled program.
+/// Patches Go's standard library to pass socket options to the simulator. It needs the edits of [`apply`].
 pub(super) fn apply_options(patch: &mut Patch<'_>) -> Option<()> {
     patch.add("net/simulator_options.go", include_str!("sockets/net_options.go.txt"));
     patch.add("syscall/simulator_options.go", include_str!("sockets/syscall_options.go.txt"));

@@ -5,7 +5,6 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::Result;
-use glomers_programs::{ProcessModel, properties};
 use serde_json::{Value, json};
 
 use super::runtime::{self, Runtime};
@@ -45,7 +44,7 @@ pub(super) struct Bundle {
     pub losses: Vec<&'static str>,
 }
 
-pub(super) fn make(esbuild: &Found, source: &Path, entry: &Path, model: ProcessModel) -> Result<Bundle> {
+pub(super) fn make(esbuild: &Found, source: &Path, entry: &Path) -> Result<Bundle> {
     let work = BuildDirectory::open(entry)?;
     let work_path = dunce::canonicalize(&work.path)?;
     let call = |input: &Path, flags: &[&[&str]], output: &Path| {
@@ -60,7 +59,7 @@ pub(super) fn make(esbuild: &Found, source: &Path, entry: &Path, model: ProcessM
     let bundle = work_path.join("bundle.js");
     let metafile = work_path.join("inputs.json");
     let metafile_flag = format!("--metafile={}", metafile.display());
-    let bundle_flags = [BUNDLE_FLAGS, runtime::flags(model), &[&metafile_flag]].concat();
+    let bundle_flags = [BUNDLE_FLAGS, runtime::FLAGS, &[&metafile_flag]].concat();
     if call(entry, &[&bundle_flags, LOWERING, OUTPUT_FLAGS], &bundle)?.is_err() {
         // The build may have failed because CommonJS has no top-level `await`. Retry as an ES module that is
         // wrapped in an async function. Any other error recurs in the retry and is reported then.
@@ -84,13 +83,6 @@ pub(super) fn make(esbuild: &Found, source: &Path, entry: &Path, model: ProcessM
     }
     let name = entry.file_name().unwrap_or_default().to_string_lossy();
     let runtime = Runtime::of_bundle(&text);
-    if !properties(model).has_revised_javascript_shim {
-        // The entry point's "use strict" must not apply to the other modules. A leading `;` disables the
-        // directive, because it has no effect after a statement.
-        let prefix = if places.sources.len() > 1 { ";" } else { "" };
-        let source = json!({ "name": name, "text": format!("{prefix}{text}"), "places": places });
-        return Ok(Bundle { source: source.to_string(), runtime, losses });
-    }
     let metadata: Value = serde_json::from_slice(&fs::read(&metafile)?)?;
     let is_module = metadata["inputs"][&*name]["format"] == "esm";
     losses.extend(strict::loss(&text));

@@ -1,7 +1,6 @@
 //! Builds JavaScript and TypeScript programs for the simulator. The interpreter is QuickJS plus the modules
 //! in `shim/`, which emulate a part of Node.js. The interpreter is built once, so each program only needs
-//! bundling. `compat/shim-v1/` holds the first version of the emulation. That directory must not change,
-//! because runs that were saved with it replay correctly only if events keep their order.
+//! bundling.
 
 mod bundle;
 mod runtime;
@@ -11,7 +10,6 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Result, anyhow};
-use glomers_programs::{ProcessModel, properties};
 use include_dir::{Dir, include_dir};
 
 use self::runtime::Runtime;
@@ -30,7 +28,6 @@ pub(super) const LANGUAGE: Language = Language {
 };
 
 static SHIM: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/src/program/javascript/shim");
-static SHIM_V1: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/src/program/javascript/compat/shim-v1");
 
 /// The files and directories of the plugin SDK that the Node.js emulation in `shim/` imports.
 const FROM_SDK: &[&str] =
@@ -55,23 +52,19 @@ const SHIM_FLAGS: &[&str] = &[
     "--alias:glomers:sdk=./sdk",
     "--external:glomers:script/*",
     "--outfile=shim.js",
+    // A program can read the names of the emulated Node.js classes.
+    "--keep-names",
 ];
 
 const COMPONENT_FLAGS: &[&str] =
     &["--wit=script.wit", "--world=script", "--js=shim.js", "--output=interpreter.wasm"];
 
-pub(super) fn interpreter(model: ProcessModel) -> Result<Vec<u8>> {
-    interpreter_with(&LANGUAGE.require(&ESBUILD)?, &LANGUAGE.require(&COMPONENTIZE)?, model)
+pub(super) fn interpreter() -> Result<Vec<u8>> {
+    interpreter_with(&LANGUAGE.require(&ESBUILD)?, &LANGUAGE.require(&COMPONENTIZE)?)
 }
 
-fn interpreter_with(esbuild: &Found, componentize: &Found, model: ProcessModel) -> Result<Vec<u8>> {
-    // A program can read the names of the emulated Node.js classes, so esbuild must keep those names.
-    let (shim, naming): (_, &[&str]) = if properties(model).has_revised_javascript_shim {
-        (&SHIM, &["--keep-names"])
-    } else {
-        (&SHIM_V1, &[])
-    };
-    let mut inputs = [script::inputs(shim, "", "js"), script::inputs(shim, "", "json")].concat();
+fn interpreter_with(esbuild: &Found, componentize: &Found) -> Result<Vec<u8>> {
+    let mut inputs = [script::inputs(&SHIM, "", "js"), script::inputs(&SHIM, "", "json")].concat();
     let sdk = vendored_sdk::embedded(&["js"])?.into_iter();
     let sdk = sdk.filter(|file| FROM_SDK.iter().any(|name| file.path.starts_with(name)));
     inputs.extend(sdk.map(|file| {
@@ -84,23 +77,21 @@ fn interpreter_with(esbuild: &Found, componentize: &Found, model: ProcessModel) 
         };
         (Path::new("sdk").join(file.path), text)
     }));
-    let commands = [(esbuild, &[SHIM_FLAGS, LOWERING, naming].concat()[..]), (componentize, COMPONENT_FLAGS)];
+    let commands = [(esbuild, &[SHIM_FLAGS, LOWERING].concat()[..]), (componentize, COMPONENT_FLAGS)];
     // The interpreter's cache key is computed from `inputs`. Add the revision of the host's QuickJS patch, so
     // that changing the patch forces a rebuild.
     inputs.push(("engine-revision".into(), engine::REVISION.to_owned()));
     LANGUAGE.interpreter(&inputs, &commands, |work| Ok(vec![engine::flag(componentize, work)?]))
 }
 
-pub(super) fn build(source: &Path, model: ProcessModel) -> Result<Program> {
+pub(super) fn build(source: &Path) -> Result<Program> {
     let entry = entry_point(source)?;
-    if let Some(runtime) =
-        Runtime::of_shebang(&entry).filter(|_| properties(model).rejects_other_javascript_runtimes)
-    {
+    if let Some(runtime) = Runtime::of_shebang(&entry) {
         return Err(runtime.refusal(&entry));
     }
     let (esbuild, componentize) = (LANGUAGE.require(&ESBUILD)?, LANGUAGE.require(&COMPONENTIZE)?);
-    let bundle = bundle::make(&esbuild, source, &entry, model).map_err(|error| explain(error, &entry))?;
-    let interpreter = interpreter_with(&esbuild, &componentize, model)?;
+    let bundle = bundle::make(&esbuild, source, &entry).map_err(|error| explain(error, &entry))?;
+    let interpreter = interpreter_with(&esbuild, &componentize)?;
     let is_typescript =
         entry.extension().is_some_and(|extension| extension.to_string_lossy().ends_with("ts"));
     let file = entry.to_string_lossy();

@@ -3,8 +3,6 @@
 
 use std::path::Path;
 
-use glomers_programs::{ProcessModel, properties};
-
 use crate::program::{Native, Unsupported, script};
 
 /// The name of a global object in the host's emulation of Node.js. Reading its property `Bun` or `Deno` ends
@@ -73,15 +71,9 @@ impl Runtime {
     }
 }
 
-/// Returns the esbuild flags that redirect uses of the globals `Bun` and `Deno` to `__otherRuntime`, an
+/// The esbuild flags that redirect uses of the globals `Bun` and `Deno` to `__otherRuntime`, an
 /// object that ends the run when the program reads those properties.
-pub(super) fn flags(model: ProcessModel) -> &'static [&'static str] {
-    if !properties(model).rejects_other_javascript_runtimes {
-        &["--define:Deno.stdin=__otherRuntime.Deno", "--define:Bun.stdin=__otherRuntime.Bun"]
-    } else {
-        &["--define:Deno=__otherRuntime.Deno", "--define:Bun=__otherRuntime.Bun"]
-    }
-}
+pub(super) const FLAGS: &[&str] = &["--define:Deno=__otherRuntime.Deno", "--define:Bun=__otherRuntime.Bun"];
 
 /// Adjusts the bundled `text`, in which esbuild has replaced the globals `Bun` and `Deno` with properties
 /// that end the run when read. After the adjustment, only expressions that would throw in Node.js end the

@@ -12,7 +12,6 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
-use glomers_programs::{ProcessModel, properties};
 use glomers_protocol::diagnostics;
 
 use self::gaps::Suspects;
@@ -103,11 +102,7 @@ pub(super) fn has_binaries(source: &Path) -> bool {
 
 /// Builds the program. If `probes` is given, instruments the program for coverage and records each inserted
 /// probe in `probes`.
-pub(super) fn build(
-    variant: &Variant,
-    model: ProcessModel,
-    mut probes: Option<&mut Probes>,
-) -> Result<Module> {
+pub(super) fn build(variant: &Variant, mut probes: Option<&mut Probes>) -> Result<Module> {
     let source = &variant.source;
     let metadata = enclosing(directory_of(source), "Cargo.toml").map(|_| metadata(source)).transpose()?;
     let is_project = |metadata: &Metadata| !candidates(metadata, source).is_empty() || !has_main(source);
@@ -117,7 +112,7 @@ pub(super) fn build(
             "{} has no features, because it is not a Cargo target",
             shown(source)
         );
-        return build_file(source, model, probes);
+        return build_file(source, probes);
     };
     let found = candidates(&metadata, source).into_iter().map(|found| (found.1.src_path.clone(), found));
     let (package, target) = only(source, found.collect())?;
@@ -128,7 +123,7 @@ pub(super) fn build(
         let features = features::flags(package, target, features)?;
         let executable = Executable { source, metadata: &metadata, package, target, features };
         integrity::guard(&cache.path.join("target.sum"), &products, || {
-            build_target(&executable, &cache, model, probes.as_deref_mut())
+            build_target(&executable, &cache, probes.as_deref_mut())
         })
     };
     match build(variant.features.as_deref()) {
@@ -160,7 +155,6 @@ struct Executable<'a> {
 fn build_target(
     executable: &Executable<'_>,
     cache: &BuildDirectory,
-    model: ProcessModel,
     probes: Option<&mut Probes>,
 ) -> Result<Module> {
     let Executable { source, metadata, package, target, .. } = *executable;
@@ -188,7 +182,8 @@ fn build_target(
     let package_directory = directory_of(&package.manifest_path);
     let mut project = Project {
         root: mirror.path(root),
-        directory: mirror.path(root),
+        // A workspace member may have its own Cargo configuration.
+        directory: mirror.path(package_directory),
         cache: &cache.path,
         artefact: Path::new("target")
             .join(TARGET)
@@ -197,24 +192,14 @@ fn build_target(
             .with_added_extension("wasm"),
         selection,
         settings: ASSERTIONS.map(str::to_owned).into(),
-        flags: None,
+        flags: Rustflags::of_project(package_directory, TARGET)?.without(IGNORED_FLAGS).with(FLAGS),
     };
-    if properties(model).uses_cargo_configuration {
-        // Run Cargo in the package's directory, because a workspace member may have its own Cargo
-        // configuration.
-        project.directory = mirror.path(package_directory);
-        project.flags =
-            Some(Rustflags::of_project(package_directory, TARGET)?.without(IGNORED_FLAGS).with(FLAGS));
-        if properties(model).checks_integer_overflow
-            && profile(root, "release").is_none_or(|release| release.get("overflow-checks").is_none())
-        {
-            project.settings.extend(OVERFLOW_CHECKS.map(str::to_owned));
-        }
+    if profile(root, "release").is_none_or(|release| release.get("overflow-checks").is_none()) {
+        project.settings.extend(OVERFLOW_CHECKS.map(str::to_owned));
     }
     add_target(&project.directory, TARGET)?;
     project.update_tokio()?;
-    let packages = if patches::are_enabled(model) { project.dependencies(&features)? } else { Vec::new() };
-    let patched = patches::apply(&packages, model, &cache.path)?;
+    let patched = patches::apply(&project.dependencies(&features)?, &cache.path)?;
     project.settings.extend(patched.settings);
     let mut notes = patched.notes;
     notes.extend(gaps::version_note(&project.directory)?);
@@ -224,7 +209,7 @@ fn build_target(
             build.instrument_packages(&mirror, &mirror.path(package_directory), &features)?;
             let inputs = inputs.unwrap_or_default();
             backdating.finish(&inputs);
-            project.build_with_probes(build, &mirror, model, &inputs)?
+            project.build_with_probes(build, &mirror, &inputs)?
         }
         None => match project.compile(&mut project.build_command(None)?)? {
             Ok(wasm) => {
@@ -235,7 +220,7 @@ fn build_target(
                 notes.extend(features::note(executable, &inputs));
                 backdating.finish(&inputs);
                 inputs.record(source);
-                with_visible_gaps(wasm, model, &inputs, || {
+                with_visible_gaps(wasm, &inputs, || {
                     project.compile(&mut project.build_command(Some(&inputs))?)
                 })?
             }
@@ -261,12 +246,10 @@ fn build_target(
 /// simulator finds such functions by name, which fails if the optimizer has inlined them (see [`gaps`]).
 fn with_visible_gaps(
     wasm: Vec<u8>,
-    model: ProcessModel,
     inputs: &Inputs,
     build_unoptimized: impl FnOnce() -> Result<Result<Vec<u8>, String>>,
 ) -> Result<Vec<u8>> {
-    let Some(suspects) = Suspects::of(&wasm, inputs).filter(|_| properties(model).has_unoptimized_fallback)
-    else {
+    let Some(suspects) = Suspects::of(&wasm, inputs) else {
         return Ok(wasm);
     };
     let unoptimized =
@@ -285,9 +268,8 @@ struct Project<'a> {
     selection: Vec<&'a str>,
     /// The values for Cargo's `--config` flag.
     settings: Vec<String>,
-    /// The rustc flags, including those that the user's project configures. `None` when building for version
-    /// 1 of the process simulation, which ignores the project's flags.
-    flags: Option<Rustflags>,
+    /// The rustc flags, including those that the user's project configures.
+    flags: Rustflags,
 }
 
 impl Project<'_> {
@@ -325,16 +307,10 @@ impl Project<'_> {
         for name in rustflags::VARIABLES {
             command.env_remove(name);
         }
-        match &self.flags {
-            Some(flags) => {
-                flags.apply(&mut command);
-                // Always set `CARGO_INCREMENTAL`, which overrides Cargo's profile and configuration. Its
-                // value affects the generated code, and therefore the points at which simulated threads
-                // switch.
-                command.env("CARGO_INCREMENTAL", "1");
-            }
-            None => rustflags::append(&mut command, TARGET, &FLAGS.map(str::to_owned)),
-        }
+        self.flags.apply(&mut command);
+        // Always set `CARGO_INCREMENTAL`, which overrides Cargo's profile and configuration. Its value affects
+        // the generated code, and therefore the points at which simulated threads switch.
+        command.env("CARGO_INCREMENTAL", "1");
         command.args(self.settings.iter().flat_map(|setting| ["--config", setting]));
         command.envs(PROFILE.map(|(key, value)| (format!("CARGO_PROFILE_RELEASE_{key}"), value)));
         if let Some(inputs) = unoptimized {
@@ -354,7 +330,7 @@ impl Project<'_> {
         // Restore `Cargo.lock` after the build. Cargo removes the registry source of a patched crate from the
         // lock file, so the next build could choose another version of that crate.
         let lock = self.root.join("Cargo.lock");
-        let unpatched = fs::read(&lock).ok().filter(|_| self.flags.is_some());
+        let unpatched = fs::read(&lock).ok();
         let outcome = run(command);
         unpatched.map_or(Ok(()), |bytes| update(&lock, &bytes))?;
         let file = self.cache.join(&self.artefact);
@@ -370,7 +346,6 @@ impl Project<'_> {
         &self,
         build: instrumentation::rust::Build<'_>,
         mirror: &Mirror,
-        model: ProcessModel,
         inputs: &Inputs,
     ) -> Result<Vec<u8>> {
         let compile = |unoptimized| {
@@ -380,7 +355,7 @@ impl Project<'_> {
         };
         let wasm = compile(None)?
             .map_err(|messages| instrumentation::compile_error(&mirror.restore_paths(&messages)))?;
-        let wasm = with_visible_gaps(wasm, model, inputs, || compile(Some(inputs)))?;
+        let wasm = with_visible_gaps(wasm, inputs, || compile(Some(inputs)))?;
         build.finish()?;
         Ok(wasm)
     }
@@ -427,7 +402,7 @@ fn has_main(file: &Path) -> bool {
 }
 
 /// Builds a program that is not part of a Cargo project.
-fn build_file(source: &Path, model: ProcessModel, probes: Option<&mut Probes>) -> Result<Module> {
+fn build_file(source: &Path, probes: Option<&mut Probes>) -> Result<Module> {
     let files = if source.is_dir() { with_extension(source, "rs")? } else { vec![source.to_owned()] };
     let file = only(
         source,
@@ -446,19 +421,14 @@ fn build_file(source: &Path, model: ProcessModel, probes: Option<&mut Probes>) -
     let build = format!("rustc --edition=2021 -O {} -o {binary}", quoted(&file));
     let native = Native { build: Some(build), command: vec![binary] };
     let output = cache.path.join("program.wasm");
-    let checks = if properties(model).checks_integer_overflow {
-        "-Coverflow-checks=on"
-    } else {
-        "-Coverflow-checks=off"
-    };
-    let profile = ["-Copt-level=1", "-Cstrip=debuginfo", "-Cdebug-assertions=on", checks];
+    let profile = ["-Copt-level=1", "-Cstrip=debuginfo", "-Cdebug-assertions=on", "-Coverflow-checks=on"];
     let flags = [&["--target", TARGET][..], &profile, &FLAGS].concat();
     let compile = |command: &mut Command| match run(command)? {
         Ok(_) => anyhow::Ok(Ok(fs::read(&output)?)),
         Err(messages) => Ok(Err(messages)),
     };
     let finish = |wasm, inputs: &Inputs, command: &mut Command| {
-        with_visible_gaps(wasm, model, inputs, || {
+        with_visible_gaps(wasm, inputs, || {
             compile(command.arg("-Copt-level=0").args(gaps::link_flags(directory, &cache.path)?))
         })
     };
@@ -488,7 +458,7 @@ fn build_file(source: &Path, model: ProcessModel, probes: Option<&mut Probes>) -
     let inputs = Inputs::from_iter(read.iter().map(|file| directory.join(file)));
     let version = run(Command::new("rustc").arg("-vV").current_dir(directory))?;
     let mut command = rustc(&relative, &output);
-    let settings = format!("{:?}", (command.args(flags), model.number(), version, &rules));
+    let settings = format!("{:?}", (command.args(flags), version, &rules));
     let wasm = unless_unchanged(&cache.path.join("finished.wasm"), &settings, &inputs, || {
         compile(&mut command)?.map_or_else(failure, |wasm| finish(wasm, &inputs, &mut command))
     })?;

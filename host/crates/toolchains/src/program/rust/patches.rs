@@ -9,7 +9,6 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
-use glomers_programs::{ProcessModel, Properties, properties};
 
 use super::Package;
 use crate::files::update;
@@ -26,10 +25,6 @@ struct Patch {
     /// A description of the failure that the patch prevents. The host shows it in a warning if the patch
     /// cannot be applied.
     loss: &'static str,
-    /// Tests whether the patch is enabled, given the properties of one version of the process simulation. A
-    /// patch changes the program's behavior, so it must stay off when replaying a run that was saved before
-    /// the patch existed.
-    is_enabled: fn(&Properties) -> bool,
 }
 
 enum Edit {
@@ -50,7 +45,6 @@ const PATCHES: [Patch; 4] = [
         marker: "Parking not supported",
         edit: Edit::ReplaceFile(include_str!("parker.rs.txt")),
         loss: "a thread that waits for a lock may panic",
-        is_enabled: |model| model.patches_parking_lot,
     },
     // On WebAssembly, an unpatched tokio runtime without an I/O driver sleeps until its next timer fires,
     // even if input arrives earlier.
@@ -60,7 +54,6 @@ const PATCHES: [Patch; 4] = [
         loss: "input may not wake a runtime that waits for a timer",
         marker: IS_WASM,
         edit: Edit::ReplaceMarker(NEVER),
-        is_enabled: |model| model.patches_async_runtimes,
     },
     // On WebAssembly, the unpatched `blocking` crate (smol's thread pool) panics instead of starting a
     // thread.
@@ -70,7 +63,6 @@ const PATCHES: [Patch; 4] = [
         loss: "its thread pool may panic",
         marker: IS_WASM,
         edit: Edit::ReplaceMarker(NEVER),
-        is_enabled: |model| model.patches_async_runtimes,
     },
     // fastrand's seed is a hash of the monotonic clock, so nodes that start at the same virtual time would
     // draw the same numbers.
@@ -82,7 +74,6 @@ const PATCHES: [Patch; 4] = [
         edit: Edit::ReplaceMarker(
             "std::hash::BuildHasher::build_hasher(&std::collections::hash_map::RandomState::new())",
         ),
-        is_enabled: |model| model.seeds_fastrand,
     },
 ];
 
@@ -95,15 +86,10 @@ pub(super) struct Patched {
     pub notes: Vec<String>,
 }
 
-/// Whether any crate patch is enabled for `model`, the version of the process simulation.
-pub(super) fn are_enabled(model: ProcessModel) -> bool {
-    PATCHES.iter().any(|patch| (patch.is_enabled)(properties(model)))
-}
-
 /// Writes a patched copy of each package in `packages` that needs a patch to the directory `cache`.
-pub(super) fn apply(packages: &[Package], model: ProcessModel, cache: &Path) -> Result<Patched> {
+pub(super) fn apply(packages: &[Package], cache: &Path) -> Result<Patched> {
     let mut patched = Patched::default();
-    for patch in PATCHES.iter().filter(|patch| (patch.is_enabled)(properties(model))) {
+    for patch in &PATCHES {
         let Patch { package: name, loss, .. } = *patch;
         for package in packages.iter().filter(|package| package.name == name) {
             let original = package.manifest_path.with_file_name("");
@@ -183,7 +169,7 @@ mod tests {
                     "manifest_path": dir.path().join("crate/Cargo.toml"),
                 });
                 let packages = [serde_json::from_value(package).unwrap()];
-                let Patched { settings, notes } = apply(&packages, ProcessModel::LATEST, dir.path()).unwrap();
+                let Patched { settings, notes } = apply(&packages, dir.path()).unwrap();
                 assert_eq!((settings.is_empty(), notes.len()), (!fits, usize::from(!fits)), "{file}: {text}");
                 assert!(notes.iter().all(|note| note.contains(patch.loss)));
             }

@@ -32,7 +32,8 @@ function evaluate(scope, body) {
 
 /** @type {(source: string, words: string[], variables: string[], pid: number) => void} */
 export function run(source, words, variables, pid) {
-  const { name, text, places, sloppy, isModule } = JSON.parse(source);
+  // The stored `program.image` of an old run may lack the last two.
+  const { name, text, places, sloppy = [], isModule } = JSON.parse(source);
   const filename = `/${name}`;
   startProcess(['node', filename, ...words.slice(1)], variables, pid);
   Object.assign(globalThis, { glomersPlaces: places });

@@ -15,7 +15,7 @@ from wit_world.imports import files, system
 
 from . import descriptors, waiting
 from .descriptors import OpenFile, call, error, find, resolve
-from .patching import ignore, is_first_model, missing, replace
+from .patching import ignore, missing, replace
 
 LINUX_FLAGS = {os.O_CREAT: 0o100, os.O_EXCL: 0o200, os.O_TRUNC: 0o1000, os.O_APPEND: 0o2000}
 LINUX_FLAGS |= {os.O_DSYNC: 0o10000, os.O_SYNC: 0o4010000}
@@ -121,8 +121,6 @@ def _truncate(path: Any, length: int) -> None:
 
 def _stat(path: Any, *, dir_fd: int | None = None, follow_symlinks: bool = True) -> os.stat_result:
     mode, size, inode, seconds = _status(path, dir_fd)
-    if is_first_model():
-        seconds = int(time.time())
     # A float holds the time to a quarter of a microsecond.
     details = {f"st_{kind}time_ns": round(seconds * 1e6) * 1000 for kind in "amc"}
     details |= {"st_blksize": 4096, "st_blocks": -(-int(size) // 4096) * 8}
@@ -132,14 +130,12 @@ def _stat(path: Any, *, dir_fd: int | None = None, follow_symlinks: bool = True)
 
 
 def _utime(path: Any, times: Any = None, *, ns: Any = None, dir_fd: int | None = None, follow_symlinks: bool = True) -> None:
-    if not is_first_model():
-        _on_path(files.touch, path, dir_fd, float(times[1] if times else ns[1] / 10**9 if ns else time.time()))
+    _on_path(files.touch, path, dir_fd, float(times[1] if times else ns[1] / 10**9 if ns else time.time()))
 
 
 def _chmod(path: Any, mode: int, *, dir_fd: int | None = None, follow_symlinks: bool = True) -> None:
     """The simulated disk has no permissions."""
-    if not is_first_model():
-        _status(path, dir_fd)
+    _status(path, dir_fd)
 
 
 def _access(path: Any, mode: int, *, dir_fd: int | None = None, **_options: object) -> bool:
@@ -230,5 +226,4 @@ def install() -> None:
         setattr(os, name, missing(f"os.{name}"))
     # These modules have kept the original functions.
     replace(shutil, _rmtree_impl=vars(shutil)["_rmtree_unsafe"], disk_usage=missing("shutil.disk_usage"))
-    if not is_first_model():
-        replace(vars(tempfile)["_TemporaryFileCloser"].cleanup, __defaults__=(False, _unlink))
+    replace(vars(tempfile)["_TemporaryFileCloser"].cleanup, __defaults__=(False, _unlink))

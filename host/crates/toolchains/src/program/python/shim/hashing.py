@@ -17,7 +17,7 @@ from typing import Any
 import _extension
 from wit_world.imports import system
 
-from .patching import is_first_model, replace
+from .patching import replace
 
 NARROW_MODULUS = 2**31 - 1
 MODULUS = 2**61 - 1
@@ -26,7 +26,6 @@ NUMBER_HASHES = {int.__hash__, float.__hash__, Fraction.__hash__, Decimal.__hash
 _narrow_hash, _narrow_id = hash, id
 _salt = ""
 _heap_start = 0
-_spreads_collections = False
 
 
 def _hash_of_number(number: Any) -> int:
@@ -62,7 +61,7 @@ def _hash(value: Any, /) -> int:
         upper = _heap_start >> 20
     else:
         return narrow
-    if _spreads_collections and isinstance(value, tuple | frozenset):
+    if isinstance(value, tuple | frozenset):
         # Otherwise collections that differ only in small integers would have the same upper bits.
         upper += narrow
     # CPython reduces the result of a `__hash__` method by this modulus, so an object that returns it still finds `value` in a set.
@@ -74,15 +73,11 @@ def _id(value: object, /) -> int:
 
 
 def install() -> None:
-    global _salt, _heap_start, _spreads_collections
-    if is_first_model():
-        _extension.set_salt(0)
-        return
+    global _salt, _heap_start
     fixed = os.environ.get("PYTHONHASHSEED", "")
     seed = int(fixed) if fixed.isdecimal() else int.from_bytes(system.random(8))
     _extension.set_salt(seed)
     _salt = f"{seed} "
-    _spreads_collections = system.model() >= 4
     # Linux randomizes 28 bits of the address of a mapping.
     _heap_start = 0x7F00_0000_0000 + (int.from_bytes(system.random(4)) >> 4 << 12)
     replace(builtins, hash=_hash, id=_id)

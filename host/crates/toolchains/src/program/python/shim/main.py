@@ -14,7 +14,6 @@ from wit_world.imports import files as host_files
 from wit_world.imports import system
 
 from . import fcntl, files, gaps, hashing, modules, process, streams, waiting, word_size
-from .patching import is_first_model
 
 
 def _flush() -> None:
@@ -65,10 +64,9 @@ class WitWorld(wit_world.WitWorld):
         files.install()
         streams.install(program["unbuffered"] or bool(os.environ.get("PYTHONUNBUFFERED")))
         waiting.install()
-        if not is_first_model():
-            word_size.install()
-            gaps.install()
-            sys.modules["fcntl"] = fcntl
+        word_size.install()
+        gaps.install()
+        sys.modules["fcntl"] = fcntl
         package = program["package"]
         modules.install(program["entry"].rsplit("/", 1 + len(package))[0], program["files"])
         status = _execute(program["entry"], ".".join(package))

@@ -1,16 +1,9 @@
 """Replaces parts of the standard library, and reports the parts that the simulator lacks."""
 
 from collections.abc import Callable
-from functools import cache
 from typing import Any, NoReturn
 
 from wit_world.imports import system
-
-
-@cache
-def is_first_model() -> bool:
-    """Whether the run replays a schedule of process model 1, whose behaviour must not change."""
-    return system.model() == 1
 
 
 def replace(owner: object, **attributes: object) -> None:

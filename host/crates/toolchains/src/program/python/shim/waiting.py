@@ -22,7 +22,7 @@ from weakref import WeakSet
 from wit_world.imports import system
 
 from . import descriptors
-from .patching import ignore, is_first_model, missing, replace, unsupported
+from .patching import ignore, missing, replace, unsupported
 
 SEVERAL_THREADS = "blocks in several executor threads at once; the simulator has no threads for Python"
 
@@ -67,7 +67,7 @@ def block(seconds: float = math.inf, on_input: bool = False, condition: Callable
 
 def can_loop_run() -> bool:
     """Whether the event loop can run during a sync. If the job holds a lock, the loop might wait for it, and neither could resume."""
-    return _job_loop is not None and not _locks_of_jobs and not is_first_model()
+    return _job_loop is not None and not _locks_of_jobs
 
 
 def wait_for_disk(is_done: Callable[[], bool]) -> None:
@@ -85,8 +85,7 @@ def _switch_to(job_loop: Any, loop: Any) -> None:
     """Switches to a job of `loop`, or with `None`, back to the loop. Only the loop's own thread can look it up."""
     global _job_loop
     _job_loop = job_loop
-    if not is_first_model():
-        asyncio._set_running_loop(None if job_loop else loop)
+    asyncio._set_running_loop(None if job_loop else loop)
 
 
 def _get_event_loop(get: Callable[[Any], Any], policy: object) -> Any:
@@ -131,7 +130,7 @@ def _run_jobs(loop: Any) -> None:
     global _has_abandoned_job
     while _jobs and not _is_disk_busy():
         # Jobs that sync can keep the queue full, and must not starve the job below them.
-        if _blocked_jobs and not is_first_model() and _blocked_jobs[-1].is_over():
+        if _blocked_jobs and _blocked_jobs[-1].is_over():
             return
         future, function, arguments = _jobs.popleft()
         if future.cancelled():
@@ -141,8 +140,6 @@ def _run_jobs(loop: Any) -> None:
         except Abandoned:
             _has_abandoned_job = True
         except BaseException as error:
-            if is_first_model() and not isinstance(error, Exception):
-                raise
             if not future.cancelled():
                 future.set_exception(error)
         else:
@@ -173,7 +170,7 @@ def _run_once(loop: Any) -> None:
 
 def _select(readers: Iterable[Any], writers: Iterable[Any], _errors: object, timeout: float | None = None) -> Any:
     """Files and output streams are always ready, so only standard input can be waited for."""
-    if timeout is not None and timeout < 0 and not is_first_model():
+    if timeout is not None and timeout < 0:
         raise ValueError("timeout must be non-negative")
     sources, writers = [(reader, descriptors.find(reader)) for reader in readers], list(writers)
     on_input = any(file.is_input for _, file in sources)
@@ -195,7 +192,7 @@ class LoopSelector(selectors.SelectSelector):
         seconds = 0.0 if _jobs and not is_disk_busy else limit
         if seconds > 0 and _has_abandoned_job:
             unsupported("restarts its event loop while an executor thread is blocked; the simulator has no threads for Python")
-        may_stay_asleep = limit > 0 and bool(_blocked_jobs) and not is_first_model()
+        may_stay_asleep = limit > 0 and bool(_blocked_jobs)
         end = system.now() + limit if may_stay_asleep else 0.0
         keys = self.get_map()
         if seconds > 0 and not any(key.events & selectors.EVENT_WRITE for key in keys.values()):
@@ -264,12 +261,11 @@ def install() -> None:
         add_signal_handler=ignore,
         remove_signal_handler=ignore,
     )
-    if not is_first_model():
-        # Each job has the identity of a thread, which the Python version of `RLock` respects.
-        replace(threading, get_ident=_get_ident, _CRLock=None)
-        policy = vars(asyncio.events)["_BaseDefaultEventLoopPolicy"]
-        get = policy.get_event_loop
-        replace(policy, get_event_loop=lambda self: _get_event_loop(get, self))
+    # Each job has the identity of a thread, which the Python version of `RLock` respects.
+    replace(threading, get_ident=_get_ident, _CRLock=None)
+    policy = vars(asyncio.events)["_BaseDefaultEventLoopPolicy"]
+    get = policy.get_event_loop
+    replace(policy, get_event_loop=lambda self: _get_event_loop(get, self))
     # componentize-py has installed a loop of its own. Programs written before Python 3.14 expect `get_event_loop` to find one.
     asyncio._set_running_loop(None)
     asyncio.set_event_loop(asyncio.new_event_loop())
