@@ -139,7 +139,7 @@ def _run_jobs(loop: Any) -> None:
             result = _call_as_job(loop, function, arguments)
         except Abandoned:
             _has_abandoned_job = True
-        except BaseException as error:
+        except BaseException as error:  # noqa: BLE001 - the future carries any exception, as in a thread pool
             if not future.cancelled():
                 future.set_exception(error)
         else:
