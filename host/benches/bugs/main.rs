@@ -86,7 +86,7 @@ fn cells(efforts: &[Option<Effort>]) -> String {
 fn searches(arguments: &Arguments) -> Vec<Search> {
     let mut searches = vec![(String::new(), Vec::new())];
     let is_toggled = |name: &&str| arguments.parts || arguments.toggle.as_deref() == Some(name);
-    let strategies: Vec<&str> = Strategy::all().map(Strategy::as_str).collect();
+    let strategies = Strategy::ALL.map(Strategy::as_str);
     let is_default = |name: &str| DEFAULT_STRATEGIES.split(',').chain(Parts::NAMES).any(|it| it == name);
     for toggled in strategies.iter().copied().chain(Parts::NAMES).filter(is_toggled) {
         let changes = |name: &str| {

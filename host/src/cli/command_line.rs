@@ -1,8 +1,10 @@
 //! Parses the command line. Beyond the declared arguments, it accepts those of scripts written for Maelstrom:
 //! repeated flags, Jepsen's flags for remote machines, and node arguments without `--`.
 
+use clap::error::ErrorKind;
 use clap::{Arg, ArgAction, Command, Error, FromArgMatches};
 use glomers_campaign::trial::spec::shell::quoted;
+use glomers_campaign::trial::spec::stored;
 use glomers_grading::list::CHALLENGES;
 use glomers_protocol::{HOST, with_command_name};
 
@@ -39,6 +41,9 @@ pub(super) fn own_words() -> Vec<String> {
 pub(super) fn parse() -> Result<Arguments, Error> {
     let words = own_words();
     let mut command = command_name::command().args_override_self(true);
+    if let Some(step) = stored::upgrade_step(&words) {
+        return Err(Error::raw(ErrorKind::UnknownArgument, step + "\n"));
+    }
     let test = words.first().filter(|name| command.find_subcommand(name).is_some_and(takes_test_flags));
     if let Some(name) = test {
         command = command.mut_subcommand(name, |test| with_maelstrom_syntax(test, &words));

@@ -12,6 +12,7 @@ use anyhow::{Result, bail, ensure};
 use clap::Args;
 use glomers_campaign::counterexample::why_large;
 use glomers_campaign::sweep_coverage::Coverage;
+use glomers_campaign::trial::provenance::Cause;
 use glomers_campaign::trial::scenario::Scenario;
 use glomers_campaign::trial::swarm::randomized_settings;
 use glomers_campaign::trial::{Outcome, Trial};
@@ -136,7 +137,6 @@ fn prepare(arguments: &Arguments) -> Result<(host_test::Arguments, Plan, Option<
     let report = Report::begin(test.junit.as_deref(), SUITE)?;
     let plan = test.plan_within(Goal::Hunt, arguments.budget)?;
     let mut flags = host_test::Arguments { spec: plan.spec.clone(), ..test.clone() };
-    flags.spec.process_model = test.spec.process_model;
     let code = CodeCoverage::prepare(&flags, &plan.trial)?;
     flags.coverage = None;
     flags.warn_ignored_by(&format!("{HOST} hunt"));
@@ -281,11 +281,13 @@ impl Printer<'_> {
                 return Ok(());
             }
             (Event::CorpusReplayed(scenario, criteria, run), ..) if self.flags.json => {
-                note(corpus_verdict(scenario, criteria, run));
+                note(corpus_verdict(scenario, criteria, run, self.plan));
                 return Ok(());
             }
             _ if self.flags.json => return Ok(()),
-            (Event::CorpusReplayed(scenario, criteria, run), ..) => corpus_verdict(scenario, criteria, run),
+            (Event::CorpusReplayed(scenario, criteria, run), ..) => {
+                corpus_verdict(scenario, criteria, run, self.plan)
+            }
             (Event::OtherShards(runs), _, Some(corpus)) if !is_quiet => {
                 format!("{} also records {} by other shards", corpus.display(), counted(runs as usize, "run"))
             }
@@ -332,7 +334,7 @@ fn skew_advice(needed_ms: u64) -> String {
 }
 
 /// How the replay of a corpus scenario compares with its expectation.
-fn corpus_verdict(scenario: &Scenario, criteria: &Criteria, run: &RunResult) -> String {
+fn corpus_verdict(scenario: &Scenario, criteria: &Criteria, run: &RunResult, plan: &Plan) -> String {
     let results = &run.outcome.results;
     let verdict = match (run.verdict, criteria.expected_anomaly()) {
         (Verdict::Unknown | Verdict::NotRun, _) => format!("no verdict: {}", results.reason()),
@@ -340,9 +342,12 @@ fn corpus_verdict(scenario: &Scenario, criteria: &Criteria, run: &RunResult) -> 
         (verdict, None) if verdict.is_pass() => "valid, as expected".to_owned(),
         (_, None) => format!("expected valid, got {}", results.reason()),
         (Verdict::Expected, Some(expected)) => format!("{expected} still reproduces"),
-        (_, Some(expected)) => {
-            format!("{expected} no longer reproduces; if the bug is fixed, change `expect` to `valid`")
-        }
+        (_, Some(expected)) => match Cause::of_other_release(scenario, &*plan.trial.subject) {
+            Some(cause) => format!("{expected} no longer reproduces. {cause}"),
+            None => {
+                format!("{expected} no longer reproduces; if the bug is fixed, change `expect` to `valid`")
+            }
+        },
     };
     format!("{}: {verdict}", scenario.path.display())
 }

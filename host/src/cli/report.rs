@@ -9,6 +9,7 @@ use std::process::ExitCode;
 
 use anyhow::{Context, Result, anyhow, ensure};
 use clap::Args;
+use glomers_campaign::trial::spec::stored::without_retired;
 use glomers_checker::checker::verdict::seconds as seconds_told;
 use glomers_protocol::{HOST, is_client, json};
 use glomers_report::page;
@@ -209,6 +210,9 @@ fn make(arguments: &Arguments) -> Result<ExitCode> {
         };
     }
     let mut recording = with_spinner("reading the run", || Recording::read(&folder))?;
+    for text in [&mut recording.about.flags, &mut recording.about.replay] {
+        *text = without_retired(text);
+    }
     if arguments.trace.trace {
         arguments.trace.print(&recording, &arguments.node)?;
         return Ok(ExitCode::SUCCESS);
@@ -234,7 +238,7 @@ fn make(arguments: &Arguments) -> Result<ExitCode> {
     show(&page, arguments)
 }
 
-/// Replays a shell's run that is not valid, to record the node states. A test has done that before it stored its run.
+/// Replays a shell's run that is not valid, if its release stored it without node states.
 fn add_states(recording: &mut Recording, folder: &Path) -> Result<()> {
     let is_shell = recording.about.flags.split(' ').any(|flag| flag == "--shell");
     if is_shell && recording.turns.is_empty() && json::field(&recording.results, "valid?") != Some("true") {

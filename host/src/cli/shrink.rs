@@ -8,7 +8,6 @@ use anyhow::{Result, bail};
 use clap::Args;
 use glomers_campaign::Plan;
 use glomers_campaign::counterexample::why_large;
-use glomers_protocol::HOST;
 use glomers_search::shrink::Candidate;
 
 use super::divergence;
@@ -54,15 +53,9 @@ fn shrink_file(arguments: &Arguments) -> Result<()> {
     let trial = &ready.plan.trial;
     let outcome = with_spinner("replaying the run", || trial.run_as(&trial.test, &mut |_| {}));
     if trial.subject.is_deterministic() {
-        divergence::warn(&ready.scenario, &outcome.run);
+        divergence::warn(&ready, &outcome);
     }
-    let Some(problem) = ready.problem(&outcome) else {
-        let path = ready.scenario.path.display();
-        bail!(
-            "{path}: the replay does not fail, so there is nothing to shrink. If the run was INVALID \
-             before, a change to the plugin has fixed it; `{HOST} runs` lists other runs"
-        )
-    };
+    let problem = ready.problem(&outcome).ok_or_else(|| ready.lacks_failure("shrink"))?;
     if let Some(reason) = why_large(&problem) {
         bail!("{}: {reason}", ready.scenario.path.display());
     }

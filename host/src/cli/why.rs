@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, ensure};
 use clap::Args;
 use glomers_campaign::counterexample::why_large;
 use glomers_campaign::debug::track::Track;
@@ -100,12 +100,7 @@ fn explain(arguments: &Arguments) -> Result<()> {
     for warning in difference.into_iter().chain(omitted) {
         note(format_args!("warning: {warning}"));
     }
-    let Some(problem) = ready.problem(&outcome) else {
-        bail!(
-            "{path}: the replay does not fail, so there is nothing to explain. If the run was INVALID \
-             before, a change to the plugin has fixed it; `{HOST} runs` lists other runs"
-        )
-    };
+    let problem = ready.problem(&outcome).ok_or_else(|| ready.lacks_failure("explain"))?;
     let finding = outcome.results.violations.iter().find(|finding| finding.problem() == problem);
     let violation = finding.map_or_else(
         || problem.to_string(),

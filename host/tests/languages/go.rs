@@ -59,7 +59,6 @@ fn inspection_does_not_move_the_garbage_collections_of_a_run() {
         // The invariant breaks late, so the inspected states are still current after several collections.
         let invariant = "nodes.all(n,n.state.Texts==null||n.state.Texts.size()<80)";
         assert!(journal(&format!("--invariant {invariant}"), 1) == plain);
-        assert!(journal("--inspect --run-model 1", 0) != plain, "the plugin is sensitive to collections");
         let swaps = "--nemesis swap=busy --nemesis-interval 0.5";
         assert!(journal(&format!("{swaps} --inspect"), 0) == journal(swaps, 0));
     });

@@ -67,11 +67,6 @@ fn a_late_run_replays_and_its_history_is_valid_by_itself() {
     let check =
         Command::new(host_executable()).args(["check", "-w", "pn-counter"]).arg(history).output().unwrap();
     assert!(check.status.success(), "{check:?}");
-    // A schedule that names no version was recorded without the repetitions.
-    std::fs::write(&schedule, late.file("schedule.json").replace(" --liveness-model 2", "")).unwrap();
-    let old = test_with(&["--schedule", schedule.to_str().unwrap(), "--no-report"]);
-    assert_eq!(old.results()["violations"][0]["kind"], "impossible-sum");
-    assert!(!old.file("schedule.json").contains("--liveness-model"));
 }
 
 #[test]

@@ -96,6 +96,66 @@ fn every_replay_says_when_it_is_not_the_stored_run() {
     }
 }
 
+/// Edits a stored run, so that its schedule names `release`, or none.
+fn set_release(run: &Finished, release: Option<&str>) {
+    let mut schedule: serde_json::Value = serde_json::from_str(&run.file("schedule.json")).unwrap();
+    schedule["release"] = release.into();
+    fs::write(run.store.path().join("latest/schedule.json"), schedule.to_string()).unwrap();
+}
+
+#[test]
+fn a_replay_that_differs_names_what_has_changed() {
+    let run = observed("--set shy=true");
+    let version = host(&run, "--version", b"");
+    assert!(run.file("schedule.json").contains(version.trim().trim_start_matches("host ")));
+    // Under its rules, the stored run has sent other messages, and has failed although a replay does not.
+    let schedule = run.file("schedule.json").replace("shy=true", "shy=false");
+    fs::write(run.store.path().join("latest/schedule.json"), schedule).unwrap();
+    let other_code = host(&run, "shrink latest --plugin echo", b"");
+    assert!(other_code.contains("The plugin has changed") && !other_code.contains("rules"), "{other_code}");
+    for (release, name) in [(Some("0.0.1 (0123abcd)"), "host 0.0.1 (0123abcd)"), (None, "an earlier release")]
+    {
+        set_release(&run, release);
+        for words in
+            ["debug latest --terminal", "why latest", "shrink latest", "test --no-report --schedule latest"]
+        {
+            let said = host(&run, words, b"");
+            assert!(said.contains(&format!("recorded by {name} with the same code")), "{words}: {said}");
+            assert!(!said.contains("plugin has") && !said.contains("has fixed"), "{words}: {said}");
+        }
+    }
+    let both = host(&run, "shrink latest --plugin echo", b"");
+    assert!(both.contains("The plugin has changed") && both.contains("rules may have changed too"), "{both}");
+}
+
+#[test]
+fn an_equal_replay_of_another_release_warns_only_of_another_verdict() {
+    let run = observed("");
+    set_release(&run, Some("0.0.1"));
+    let replay = || host(&run, "test --no-report --schedule latest", b"");
+    assert!(!replay().contains("0.0.1"));
+    fs::write(run.store.path().join("latest/results.json"), r#"{"valid?": false}"#).unwrap();
+    let said = replay();
+    assert!(said.contains("in its verdict") && said.contains("host 0.0.1"), "{said}");
+}
+
+#[test]
+fn retired_flags_are_an_error_only_where_they_are_typed() {
+    let run = observed("");
+    let retired =
+        ["--run-model 4", "--swap-model=8", "--process-model 4", "--liveness-model 2", "--strategies=timers"];
+    for (command, flag) in
+        ["test", "hunt", "test --program node.py", "shell", "test"].into_iter().zip(retired)
+    {
+        let said = host(&run, &format!("{command} -w echo {flag}"), b"");
+        assert!(said.contains("no longer exists") && said.contains("remove it"), "{flag}: {said}");
+    }
+    let flags = format!("-w echo --plugin observed --time-limit 1 --no-report {}", retired.join(" "));
+    fs::write(run.store.path().join("host.toml"), format!("tests = [{flags:?}]")).unwrap();
+    let said = host(&run, "test", b"");
+    assert!(said.contains(": valid"), "{said}");
+}
+
 #[test]
 fn nodes_that_start_together_get_different_seeds_from_their_clocks() {
     let seeds = |run: &Finished| -> BTreeSet<String> {
@@ -110,11 +170,6 @@ fn nodes_that_start_together_get_different_seeds_from_their_clocks() {
         seeds(&test(&format!("--no-report --schedule {}", file.display())))
     };
     assert_eq!(replay(&schedule), seeds(&run));
-    assert_eq!(
-        replay(&schedule.replace(" --run-model 4", "")).len(),
-        2,
-        "an older schedule keeps its clocks"
-    );
 }
 
 #[test]

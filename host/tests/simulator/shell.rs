@@ -251,13 +251,13 @@ fn a_body_can_have_several_lines() {
 }
 
 #[test]
-fn only_a_report_records_the_states_of_a_failure() {
+fn a_failure_is_stored_with_its_states() {
     let place = Place::new();
-    place.run("shell -w echo --plugin broadcast", "call n1 echo echo=a", 1, &["INVALID"]);
-    let page = || fs::read_to_string(place.0.path().join("store/latest/report.html")).unwrap();
-    let stored = page();
+    let text = place.run("shell -w echo --plugin broadcast", "call n1 echo echo=a", 1, &["INVALID"]);
+    assert!(!text.contains("side effect"), "{text}");
+    fs::remove_dir_all(place.0.path().join("store/latest/plugin-builds")).unwrap();
     assert!(!place.run("report store/latest", "", 0, &[]).contains("warning"));
-    assert!(!place.0.path().join("store/latest/turns.jsonl").exists() && page().len() > stored.len());
+    place.run("report store/latest --file turns.jsonl", "", 0, &["\"state\""]);
 }
 
 #[test]

@@ -15,9 +15,10 @@ use serde::{Deserialize, Serialize};
 use super::deadline::Deadline;
 use super::{Campaign, Event, Loader, Plan, Request};
 use crate::targets;
+use crate::trial::provenance::Cause;
 use crate::trial::scenario::Scenario;
-use crate::trial::spec::TestSpec;
-use crate::verdict::{Criteria, RunResult, Verdict};
+use crate::trial::spec::{TestSpec, stored};
+use crate::verdict::{RunResult, Verdict};
 
 /// The extension of the files that record each shard's progress. It is not `json`, because every `.json` file
 /// in a corpus is read as a scenario.
@@ -64,7 +65,8 @@ pub(super) struct ReplaySummary {
 }
 
 impl ReplaySummary {
-    fn add(&mut self, file: &Path, criteria: &Criteria, run: &RunResult) {
+    fn add(&mut self, scenario: &Scenario, plan: &Plan, run: &RunResult) {
+        let (file, criteria) = (&scenario.path, &plan.criteria);
         let results = &run.outcome.results;
         let gravest = results.gravest().filter(|_| results.valid == Valid::False);
         let gravest = gravest.map(|finding| finding.problem().to_string());
@@ -78,7 +80,14 @@ impl ReplaySummary {
             }
             // The scenario's bug is fixed. A replay also counts as fixed if its only violation is that too
             // few operations succeeded, which is normal for a shrunk run.
-            (Verdict::Unexpected, Some(_)) if results.valid == Valid::True || results.is_merely_undone() => {}
+            (Verdict::Unexpected, Some(_)) if results.valid == Valid::True || results.is_merely_undone() => {
+                // Unchanged code has fixed nothing.
+                if let Some(cause @ Cause::Rules { .. }) = Cause::of(scenario, &*plan.trial.subject) {
+                    let remedy = "To hunt for its bug again, delete the file";
+                    let reason = || format!("{} no longer reproduces. {cause}. {remedy}", file.display());
+                    self.without_verdict.get_or_insert_with(reason);
+                }
+            }
             _ if gravest.is_some() => self.failures.extend(gravest),
             _ => {
                 let reason = || format!("{} has no verdict: {}", file.display(), results.reason());
@@ -155,16 +164,11 @@ impl Corpus {
             .with_context(|| format!("cannot read {}", file.display()))?;
         let before: Progress = serde_json::from_str(&text)
             .with_context(|| format!("{} is not a hunt progress file", file.display()))?;
-        // Ignore the version of the process model, so that a hunt can resume under a newer version.
-        let is_same = |mut spec: TestSpec| {
-            spec.process_model = self.spec.process_model;
-            spec == self.spec
-        };
+        let flags = stored::without_retired(&before.flags);
         ensure!(
-            before.flags.parse().is_ok_and(is_same),
-            "{} belongs to a hunt with different flags (`{}`); use another directory",
-            self.folder.display(),
-            before.flags
+            flags.parse().is_ok_and(|spec: TestSpec| spec == self.spec),
+            "{} belongs to a hunt with different flags (`{flags}`); use another directory",
+            self.folder.display()
         );
         Ok(before)
     }
@@ -228,7 +232,7 @@ impl Corpus {
                 break;
             }
             campaign.emit(Event::CorpusReplayed(&scenario, &plan.criteria, &run))?;
-            summary.add(&file, &plan.criteria, &run);
+            summary.add(&scenario, &plan, &run);
         }
         Ok(summary)
     }

@@ -16,6 +16,7 @@ use super::{Loader, checks, hunt_defaults};
 use crate::preparation::{self, Preparation};
 use crate::subject::{Source, Subject, Transport};
 use crate::targets::Target;
+use crate::trial::provenance::Cause;
 use crate::trial::scenario::Scenario;
 use crate::trial::spec::TestSpec;
 use crate::trial::{Keeping, Trial};
@@ -101,25 +102,6 @@ impl Plan {
         }
         checks::check(&request, goal, loader)?;
         let mut spec = request.spec.clone();
-        request.source.complete(&mut spec, matches!(goal, Goal::Replay(_)));
-        // A schedule with a plugin hash was recorded, not written by hand. If it has no version flag for a
-        // set of simulator rules, such as `--run-model`, it was recorded under version 1 of those rules.
-        if let Goal::Replay(scenario) = goal
-            && scenario.header.plugin.as_ref().is_some_and(|plugin| plugin.hash.is_some())
-        {
-            spec.run_model.get_or_insert(1);
-            if spec.successor().is_some() {
-                spec.swap_model.get_or_insert(1);
-            }
-            if scenario
-                .header
-                .test
-                .split(' ')
-                .any(|word| matches!(word, "--liveness=all" | "--liveness=majority"))
-            {
-                spec.liveness_model.get_or_insert(1);
-            }
-        }
         if matches!(goal, Goal::Hunt) {
             hunt_defaults::add_flags(&mut spec);
         }
@@ -188,20 +170,21 @@ impl Request {
 /// Scenarios that expect `valid` get no note, because they are meant to test later versions.
 fn note_other_version(scenario: &Scenario, subject: &dyn Subject, loader: &dyn Loader) {
     let (Some(recorded), Some(current)) = (&scenario.header.plugin, subject.name()) else { return };
-    if recorded.hash.is_some()
-        && recorded.hash != current.hash
-        && scenario.header.expect.as_deref() != Some("valid")
-    {
-        let (path, recorded, current) = (scenario.path.display(), &recorded.name, &current.name);
-        loader.note(&match recorded == "." && current == "." {
-            true => format!(
-                "{path} was recorded with a different version of this project; this is its current code"
-            ),
-            false => format!(
-                "{path} was recorded with a different version of {recorded}; {current} may behave differently"
-            ),
-        });
+    if scenario.has_code_of(subject) != Some(false) || scenario.header.expect.as_deref() == Some("valid") {
+        return;
     }
+    let (path, recorded, current) = (scenario.path.display(), &recorded.name, &current.name);
+    loader.note(&match Cause::of(scenario, subject) {
+        Some(cause @ Cause::CodeOrRules { .. }) => {
+            format!("{path} was recorded with another build of {recorded}. {cause}")
+        }
+        _ if recorded == "." && current == "." => {
+            format!("{path} was recorded with a different version of this project; this is its current code")
+        }
+        _ => format!(
+            "{path} was recorded with a different version of {recorded}; {current} may behave differently"
+        ),
+    });
 }
 
 /// Tells the user if a simulated replay has faults of NATS servers, which have no effect in the simulator. A

@@ -11,7 +11,7 @@ use serde::de::{self, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 
 use crate::subject::server::{ServerSource, ServerTable};
-use crate::trial::spec::toml_file;
+use crate::trial::spec::{stored, toml_file};
 
 /// The name of the project file.
 pub const NAME: &str = "host.toml";
@@ -64,7 +64,11 @@ pub struct Pin {
 impl ProjectFile {
     /// Reads a project file. A missing file is treated as empty.
     pub fn read(file: &Path) -> Result<ProjectFile> {
-        if file.is_file() { toml_file::read(file) } else { Ok(ProjectFile::default()) }
+        let mut project = if file.is_file() { toml_file::read(file)? } else { ProjectFile::default() };
+        for flags in project.tests.iter_mut().flatten() {
+            *flags = stored::without_retired(flags);
+        }
+        Ok(project)
     }
 }
 

@@ -45,7 +45,7 @@ pub fn try_other_seeds(test: &Test, run: &mut Run, mut starts: impl FnMut(&Test)
     // A server's start, an endless loop and a full memory each take seconds.
     let is_slow = run.observed().server.is_some()
         || [TrapCause::EventTimeout, TrapCause::MemoryLimit].iter().any(|it| run.crash_by(*it).is_some());
-    if test.variation.model.counts_early_crashes() && has_early_crash(run) && !is_slow {
+    if has_early_crash(run) && !is_slow {
         let runs = (MAX_STARTS / test.options.nodes.len()).clamp(MIN_RUNS, MAX_RUNS) as u64;
         run.observed_mut().starts_in_other_run =
             (1..=runs).any(|seed| starts(&Test { seed: Seed(seed), script: None, ..test.clone() }));

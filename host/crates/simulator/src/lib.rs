@@ -30,7 +30,6 @@ pub mod readiness;
 pub mod rejection;
 pub mod results;
 mod run;
-pub mod run_model;
 pub mod schedule;
 mod scheduler;
 pub mod server_profile;
@@ -201,16 +200,6 @@ impl Test {
     #[doc(hidden)]
     pub fn is_search(&self) -> bool {
         self.strategies != Strategies::default()
-    }
-
-    /// Whether the run adds the extra plugin swaps that swap model 3 introduced.
-    pub(crate) fn varies_swaps(&self) -> bool {
-        self.variation.varies_swaps && self.faults.successor().is_some()
-    }
-
-    /// Whether the verdict depends on the replies that Maelstrom's checkers ignore.
-    pub(crate) fn checks_ignored_replies(&self) -> bool {
-        self.strict.is_some() && self.variation.model.uses_all_evidence()
     }
 
     /// All kinds of fault that the nemesis or the adversary may inject.

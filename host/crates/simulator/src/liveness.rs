@@ -38,8 +38,6 @@ pub struct Liveness {
     pub invariants: Arc<[Invariant]>,
     /// The measurements of which server nodes refuse requests even without faults.
     pub(crate) baselines: Baselines,
-    /// Whether the first final reads always decide the verdict, instead of being retried when they are wrong.
-    pub(crate) keeps_first_final_reads: bool,
 }
 
 impl Liveness {
@@ -47,16 +45,6 @@ impl Liveness {
     pub fn is_checked(&self) -> bool {
         self.scope.is_some() || !self.invariants.is_empty()
     }
-}
-
-/// Turns off the wait for late values, so that a schedule that was recorded without it replays exactly.
-pub fn keep_first_final_reads(liveness: &mut Liveness) {
-    liveness.keeps_first_final_reads = true;
-}
-
-/// Whether wrong final reads are repeated.
-pub fn awaits_late_values(liveness: &Liveness) -> bool {
-    liveness.scope.is_some() && !liveness.keeps_first_final_reads
 }
 
 /// The result of the liveness check. Times are in nanoseconds since the load began.

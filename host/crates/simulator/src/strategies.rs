@@ -10,7 +10,6 @@ use super::inspection::budget::StateBudget;
 use super::network::LinkMode;
 use super::random::Seed;
 use super::rejection::ProtocolViolations;
-use super::run_model::RunModel;
 use super::single_message::Target;
 #[cfg(feature = "wasm")]
 use super::versions::Versions;
@@ -31,8 +30,6 @@ pub enum Strategy {
     Restarts,
     /// Messages, or copies of them, arrive when a round ends.
     Holds,
-    /// Has no effect. It slowed down the timers of one node, which found no bug that the others miss.
-    Timers,
     /// A hunt continues runs from their rare situations with other seeds.
     Continuations,
     /// A round slows down the disk or the links of one node while it disrupts others.
@@ -48,22 +45,19 @@ pub enum Strategy {
 }
 
 impl Strategy {
-    /// The first five strategies. The length of this array is released, so it cannot grow.
-    pub const ALL: [Strategy; 5] =
-        [Strategy::Rounds, Strategy::Triggers, Strategy::Restarts, Strategy::Holds, Strategy::Timers];
-
     /// Every strategy, including those of a whole hunt.
-    #[doc(hidden)]
-    pub fn all() -> impl Iterator<Item = Strategy> {
-        Strategy::ALL.into_iter().chain([
-            Strategy::Continuations,
-            Strategy::Overlaps,
-            Strategy::Requests,
-            Strategy::Clients,
-            Strategy::Outages,
-            Strategy::Messages,
-        ])
-    }
+    pub const ALL: [Strategy; 10] = [
+        Strategy::Rounds,
+        Strategy::Triggers,
+        Strategy::Restarts,
+        Strategy::Holds,
+        Strategy::Continuations,
+        Strategy::Overlaps,
+        Strategy::Requests,
+        Strategy::Clients,
+        Strategy::Outages,
+        Strategy::Messages,
+    ];
 
     /// The strategy's name on the command line.
     pub fn as_str(self) -> &'static str {
@@ -72,7 +66,6 @@ impl Strategy {
             Strategy::Triggers => "triggers",
             Strategy::Restarts => "restarts",
             Strategy::Holds => "holds",
-            Strategy::Timers => "timers",
             Strategy::Continuations => "continuations",
             Strategy::Overlaps => "overlaps",
             Strategy::Requests => "requests",
@@ -97,7 +90,7 @@ pub struct Strategies {
 impl Strategies {
     /// The set of all strategies, with no settings to vary.
     pub fn all() -> Strategies {
-        Strategies { enabled: Strategy::all().collect(), ..Strategies::default() }
+        Strategies { enabled: Strategy::ALL.into(), ..Strategies::default() }
     }
 
     /// Whether a strategy is enabled.
@@ -115,12 +108,13 @@ impl FromStr for Strategies {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Strategies, String> {
-        let known: Vec<&str> = Strategy::all().map(Strategy::as_str).collect();
+        let known = Strategy::ALL.map(Strategy::as_str);
         let names: Vec<&str> = text.split(',').filter(|name| *name != "none").collect();
         if let Some(unknown) = names.iter().find(|name| !known.contains(name)) {
             return Err(format!("`{unknown}` is not one of {}, none", known.join(", ")));
         }
-        let enabled = Strategy::all().filter(|strategy| names.contains(&strategy.as_str())).collect();
+        let enabled =
+            Strategy::ALL.into_iter().filter(|strategy| names.contains(&strategy.as_str())).collect();
         let strategies = Strategies { enabled, ..Strategies::default() };
         match [
             Strategy::Triggers,
@@ -317,13 +311,6 @@ pub struct Variation {
     /// Whether the run only measures the failover time, instead of applying a load.
     #[doc(hidden)]
     pub measures_failover: bool,
-    /// Whether swaps also happen during open calls and on all nodes at once, and may go back to the first
-    /// plugin.
-    #[doc(hidden)]
-    pub varies_swaps: bool,
-    /// The version of the rules that apply to every run.
-    #[doc(hidden)]
-    pub model: RunModel,
     /// The other plugins of the run: those with which some nodes start, and the upgrade.
     #[cfg(feature = "wasm")]
     pub versions: Versions,

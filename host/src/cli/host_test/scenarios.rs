@@ -4,9 +4,10 @@
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, anyhow, bail};
 use clap::Args;
 use glomers_campaign::counterexample::what_is_wrong;
+use glomers_campaign::trial::provenance::Cause;
 use glomers_campaign::trial::scenario::{self, PluginName, Scenario};
 use glomers_campaign::trial::spec::shell;
 use glomers_campaign::trial::{Outcome, components};
@@ -53,6 +54,24 @@ impl Ready {
             Some(expected) => outcome.results.problem(expected),
             None => what_is_wrong(outcome),
         }
+    }
+
+    /// What may have changed, if another release recorded the schedule.
+    fn release_change(&self) -> Option<Cause> {
+        Cause::of_other_release(&self.scenario, &*self.plan.trial.subject)
+    }
+
+    /// The error of a command that needs a failure, if the replay has none. `verb` says what the command does.
+    pub fn lacks_failure(&self, verb: &str) -> anyhow::Error {
+        let cause = self.release_change().map_or_else(
+            || "If the run was INVALID before, a change to the plugin has fixed it".to_owned(),
+            |cause| cause.to_string(),
+        );
+        let path = self.scenario.path.display();
+        anyhow!(
+            "{path}: the replay does not fail, so there is nothing to {verb}. {cause}; `{HOST} runs` lists \
+             other runs"
+        )
     }
 }
 
@@ -107,14 +126,12 @@ fn replay_one(typed: &Arguments, ready: &Ready, is_only: bool) -> Result<(Verdic
     let command = single.replay(test.seed);
     let run = output::run_with_progress(arguments, plan, test);
     // On other code a replay differs anyway, and the plan has said so.
-    let recorded = scenario.header.plugin.as_ref().and_then(|plugin| plugin.hash.as_ref());
-    let is_edited =
-        recorded.is_some() && recorded != plan.trial.subject.name().and_then(|it| it.hash.as_ref());
+    let is_edited = scenario.has_code_of(&*plan.trial.subject) == Some(false);
     if !is_edited {
         warn_unused_entries(scenario, test, &run.outcome);
     }
     if !is_edited && plan.trial.subject.is_deterministic() {
-        divergence::warn(scenario, &run.outcome.run);
+        divergence::warn(ready, &run.outcome);
     }
     let stored = store::file::read_json(&path.with_file_name(store::RESULTS)).unwrap_or_default();
     if is_edited
@@ -127,7 +144,10 @@ fn replay_one(typed: &Arguments, ready: &Ready, is_only: bool) -> Result<(Verdic
             Some(own) => {
                 format!("The stored run tested {}, but this replay has tested other code.", from_here(&own))
             }
-            None => "The stored run no longer fails with your current code.".to_owned(),
+            None => match ready.release_change() {
+                Some(cause) => format!("The stored run no longer fails. {cause}."),
+                None => "The stored run no longer fails with your current code.".to_owned(),
+            },
         });
     }
     let (verdict, problem) = (run.verdict, junit::Problem::of(&plan.criteria, test, &run, &command));
@@ -173,12 +193,16 @@ fn print_failure(expected: &str, ready: &Ready, run: RunResult, command: &str) -
     let (Plan { trial, criteria, keeping, .. }, path) = (&ready.plan, &ready.scenario.path);
     let RunResult { mut outcome, verdict } = run;
     let reason = |prefix: String| findings::reason(&prefix, &outcome.results, &outcome.run.history);
-    let text = match verdict {
+    let cause = ready.release_change();
+    let mut text = match verdict {
         Verdict::Missed => output::indented(
             &format!("{}: ", path.display()),
             &targets::explain(&criteria.targets, &trial.test, &outcome),
         ),
         _ if !verdict.is_failure() => reason(format!("{}: no verdict: ", path.display())),
+        _ if outcome.results.valid == Valid::True && matches!(cause, Some(Cause::Rules { .. })) => {
+            format!("{}: expected {expected}, got valid\n", path.display())
+        }
         _ if outcome.results.valid == Valid::True => {
             let advice = "it no longer reproduces. If the bug is fixed, change `expect` to `valid`";
             format!("{}: expected {expected}, got valid\n  {advice}\n", path.display())
@@ -195,6 +219,9 @@ fn print_failure(expected: &str, ready: &Ready, run: RunResult, command: &str) -
         }
         _ => reason(format!("{}: expected {expected}, got ", path.display())),
     };
+    if let Some(cause) = cause {
+        text = format!("{}\n  {cause}\n", text.trim_end());
+    }
     mark_answer(&text, "");
     print_line(text.trim_end())?;
     trial.look_inside(&trial.test, &mut outcome);

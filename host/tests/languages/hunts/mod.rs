@@ -164,20 +164,18 @@ fn a_shrunk_outage_is_barely_long_enough_and_passes_after_the_fix() {
 
 #[test]
 #[ignore = "suite: js-hunts"]
-fn skew_sets_a_monotonic_clock_back_only_in_older_run_models() {
+fn skew_does_not_set_a_monotonic_clock_back() {
     with_language("js", |_| {
         let project = Project::new("monotonic-ids", "unique-ids", false);
-        for (model, verdict) in [(3, "invalid"), (4, "valid")] {
-            let generate = |at: u32| json!({"at": at, "node": "n1", "f": "generate"});
-            let skew = json!({"at": 5, "until": 8, "fault": "skew", "clocks": {"n1": {"offset-ms": -4000}}});
-            let scenario = json!({
-                "test": format!("-w unique-ids --plugin . --nodes n1 --time-limit 10 --run-model {model}"),
-                "schedule": [generate(4), skew, generate(6), generate(7), generate(9)],
-            });
-            fs::write(project.directory.join("skew.json"), scenario.to_string()).unwrap();
-            let results: Value =
-                serde_json::from_str(&project.run("test --schedule skew.json --no-report --json")).unwrap();
-            assert_eq!(results["verdict"], verdict, "model {model}");
-        }
+        let generate = |at: u32| json!({"at": at, "node": "n1", "f": "generate"});
+        let skew = json!({"at": 5, "until": 8, "fault": "skew", "clocks": {"n1": {"offset-ms": -4000}}});
+        let scenario = json!({
+            "test": "-w unique-ids --plugin . --nodes n1 --time-limit 10",
+            "schedule": [generate(4), skew, generate(6), generate(7), generate(9)],
+        });
+        fs::write(project.directory.join("skew.json"), scenario.to_string()).unwrap();
+        let results: Value =
+            serde_json::from_str(&project.run("test --schedule skew.json --no-report --json")).unwrap();
+        assert_eq!(results["verdict"], "valid");
     });
 }

@@ -56,14 +56,10 @@ fn a_failed_start_is_a_violation_if_another_run_starts() {
             let failure = graded.find(|it| *it != "pass" && *it != "not-started");
             assert_eq!(failure.unwrap(), verdict, "{addition}: {rows}");
         }
-        let verdicts = |flags: &str| {
-            let words =
-                |seed| format!("test -w broadcast --program main.js --time-limit 3 --seed {seed}{flags}");
-            (1..=4).map(|seed| run("mine", random, &words(seed))["verdict"].to_string()).collect::<String>()
-        };
-        let released = verdicts(" --run-model 2");
-        assert!(released.contains("not-run"));
-        assert_eq!(verdicts(""), released.replace("not-run", "invalid"));
+        let words = |seed| format!("test -w broadcast --program main.js --time-limit 3 --seed {seed}");
+        let verdicts: String =
+            (1..=4).map(|seed| run("mine", random, &words(seed))["verdict"].to_string()).collect();
+        assert!(verdicts.contains("invalid") && !verdicts.contains("not-run"), "{verdicts}");
     });
 }
 

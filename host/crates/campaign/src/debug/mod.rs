@@ -150,13 +150,12 @@ impl Session {
     fn save(&self, branch: usize, file: &Path) -> Result<()> {
         let Branch { run, track, .. } = &self.branches[branch];
         let about = self.changes(branch).join("; ");
-        let mut header = Header {
+        let header = Header {
             about: (!about.is_empty()).then(|| format!("what if: {about}")),
             expect: track.outcome.clone(),
             ..self.keeping.header(run.test.seed)
         };
         let workload = run.test.workload.begin(&run.test.options).map_err(anyhow::Error::msg)?;
-        header.record_models(&run.test, &*workload);
         let write = || -> Result<()> {
             let mut out = BufWriter::new(File::create_new(file)?);
             let names = Names::new(&run.test.options, &*workload);

@@ -21,6 +21,7 @@ use super::maelstrom::MaelstromRun;
 use super::stored::{self, StoredResults};
 use crate::Loader;
 use crate::trial::spec::TestSpec;
+use crate::trial::spec::stored::without_retired;
 
 /// The workload or standalone checker that checks a history.
 pub struct Judge {
@@ -188,7 +189,7 @@ impl Tested {
         }
         let read = || {
             let about: About = serde_json::from_str(&store::file::read_json(&path)?)?;
-            let mut spec: TestSpec = about.flags.parse()?;
+            let mut spec: TestSpec = without_retired(&about.flags).parse()?;
             // Older releases did not record the flags, so take the workload from its own field.
             if !spec.is_set("workload") {
                 spec.workload.clone_from(&about.workload);

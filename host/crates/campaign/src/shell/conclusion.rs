@@ -10,8 +10,10 @@ use std::thread;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
+use glomers_checker::checker::Valid;
 use glomers_protocol::HOST;
 use glomers_report::store;
+use glomers_search::shrink::Candidate;
 use glomers_simulator::Run;
 use glomers_simulator::live::Live;
 use glomers_simulator::schedule::{Entry, Names};
@@ -46,9 +48,14 @@ impl Conclusion {
         Conclusion { result: RunResult { verdict: plan.criteria.judge(test, &outcome), outcome }, plan }
     }
 
-    /// Stores the run, together with every plugin build that was loaded during it.
+    /// Stores the run, together with every plugin build that was loaded during it. A run that is not valid is
+    /// first replayed for its node states, because a later release may be unable to reproduce them.
     pub fn store(self) -> Result<Kept> {
-        let Conclusion { plan: Plan { trial, keeping, .. }, result } = self;
+        let Conclusion { plan: Plan { trial, keeping, .. }, mut result } = self;
+        if result.outcome.results.valid != Valid::True {
+            let test = Candidate::of(&trial.test, &result.outcome).scripted();
+            trial.look_inside(&test, &mut result.outcome);
+        }
         let replay = |folder: &Path| {
             let schedule = store::file::find(&folder.join(scenario::NAME));
             format!("{HOST} test --schedule {}", quoted_path(from_here(&schedule)))
@@ -60,7 +67,7 @@ impl Conclusion {
 /// Runs the final phases of a live run. Returns the run and a plan for replaying it. The plan has the run's
 /// options, but an empty schedule.
 pub(super) fn finish(shell: &Shell, plan: &Plan, live: Live<'_>) -> Result<(Plan, Run)> {
-    let replay = replay_plan(shell, plan, &text(plan, header(plan, &live), Vec::new())?)?;
+    let replay = replay_plan(shell, plan, &text(plan, &header(plan, &live), Vec::new())?)?;
     let run = live.finish(&replay.trial.test);
     Ok((replay, run))
 }
@@ -74,7 +81,7 @@ impl Session<'_, '_> {
     pub(super) fn save(&mut self, file: &Path) -> Result<()> {
         ensure!(!file.exists(), "{} already exists; choose another name", file.display());
         let (mut header, entries) = (header(self.plan, &self.live), self.live.schedule());
-        let replay = replay_plan(self.shell, self.plan, &text(self.plan, header.clone(), entries.clone())?)?;
+        let replay = replay_plan(self.shell, self.plan, &text(self.plan, &header, entries.clone())?)?;
         if builds_of(self.plan) == self.sources.own.as_slice() {
             let name = self.shell.request.source.flag().1.display().to_string();
             header.plugin = Some(PluginName { name, hash: None });
@@ -92,7 +99,7 @@ impl Session<'_, '_> {
         header.expect = if verdict.is_pass() { Some("valid".to_owned()) } else { problem };
         let write = || -> Result<()> {
             builds::copy(&mut header.plugin, &mut header.test, file.parent().unwrap_or(file))?;
-            Ok(File::create_new(file)?.write_all(&text(self.plan, header, entries)?)?)
+            Ok(File::create_new(file)?.write_all(&text(self.plan, &header, entries)?)?)
         };
         write().with_context(|| format!("cannot write {}", file.display()))
     }
@@ -121,10 +128,9 @@ fn header(plan: &Plan, live: &Live<'_>) -> Header {
     plan.trial.subject.keeping(&plan.request, &spec).header(plan.trial.test.seed)
 }
 
-fn text(plan: &Plan, mut header: Header, entries: Vec<Entry>) -> Result<Vec<u8>> {
+fn text(plan: &Plan, header: &Header, entries: Vec<Entry>) -> Result<Vec<u8>> {
     let (mut text, test) = (Vec::new(), &plan.trial.test);
     let workload = test.workload.begin(&test.options).map_err(anyhow::Error::msg)?;
-    header.record_models(test, &*workload);
-    scenario::write(&mut text, &header, Names::new(&test.options, &*workload), entries.into_iter())?;
+    scenario::write(&mut text, header, Names::new(&test.options, &*workload), entries.into_iter())?;
     Ok(text)
 }

@@ -19,6 +19,7 @@ use crate::counterexample::what_is_wrong;
 use crate::subject::Source;
 use crate::subject::plugin::PluginSource;
 use crate::subject::program::source_of;
+use crate::trial::provenance::Cause;
 use crate::trial::scenario::{self, Scenario};
 use crate::trial::spec::shell::quoted;
 use crate::trial::spec::{SpecError, TestSpec};
@@ -175,6 +176,8 @@ impl Simulation {
             _ if results.valid == Valid::True => format!("expected {expected}, got valid"),
             _ => format!("expected {expected}, got {}", results.reason()),
         };
+        let cause = Cause::of_other_release(&scenario, &*plan.trial.subject);
+        let description = description + &cause.map(|cause| format!("\n  {cause}")).unwrap_or_default();
         let mut replay = vec![replay(&path), overrides, subject_flags(&plan.request)];
         replay.retain(|part| !part.is_empty());
         Err(SimulationError::Failed(Box::new(Failure {

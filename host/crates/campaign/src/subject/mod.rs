@@ -55,10 +55,6 @@ pub trait Source: Debug + Send + Sync + RefUnwindSafe {
         None
     }
 
-    /// Adds the source-specific options that a schedule must record, such as the version of the process
-    /// model. In a replay, a missing option gets the value that older schedules imply.
-    fn complete(&self, _spec: &mut TestSpec, _is_replay: bool) {}
-
     /// Builds or loads the code for `test`, which was built from `spec`. If the spec names other versions of
     /// the code, they are loaded and stored in `test`.
     fn load(

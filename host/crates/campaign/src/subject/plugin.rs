@@ -5,12 +5,10 @@ use std::sync::Arc;
 
 use anyhow::Result;
 use glomers_runtime::guest::{Plugin, is_interpreted};
-use glomers_runtime::node::SwapModel;
 use glomers_simulator::Test;
 use glomers_simulator::cluster::Cluster;
 use glomers_simulator::inspection::budget::Allowance;
-use glomers_simulator::simulated::{Setup, SimulatedCluster, set_run_model, set_swap_model};
-use glomers_simulator::strategies::is_shell;
+use glomers_simulator::simulated::{Setup, SimulatedCluster};
 use glomers_simulator::versions::Builds;
 use glomers_toolchains::coverage::{self, Probes};
 
@@ -39,8 +37,6 @@ pub struct PluginSubject {
     pub successor: Option<Plugin>,
     /// The limits, timeouts and settings of each node.
     pub setup: Setup,
-    /// The version of the swap rules that the nodes follow.
-    pub swap_model: SwapModel,
     /// The optimizer, if any version of the plugin starts on unoptimized baseline code.
     pub optimizer: Option<Arc<Optimizer>>,
 }
@@ -67,17 +63,7 @@ impl Source for PluginSource {
         let (plugin, name) = load_plugin(&self.0, nodes, loader)?;
         let successor = spec.successor().map(load_other).transpose()?;
         let setup = Setup { log_level: request.log_level, ..spec.setup() };
-        let swap_model = match spec.swap_model {
-            Some(1) => SwapModel::Unverified,
-            Some(2) => SwapModel::Verified,
-            Some(3) => SwapModel::Draining,
-            Some(4) => SwapModel::Forecasting,
-            Some(5) => SwapModel::Quiescing,
-            Some(6) => SwapModel::Staging,
-            Some(7) => SwapModel::Bounded,
-            _ => SwapModel::CURRENT,
-        };
-        let subject = PluginSubject { name, plugin, successor, setup, swap_model, optimizer: None };
+        let subject = PluginSubject { name, plugin, successor, setup, optimizer: None };
         Ok(Arc::new(subject.with_optimizer(test)))
     }
 }
@@ -119,11 +105,7 @@ impl Subject for PluginSubject {
     fn cluster<'a>(&'a self, test: &'a Test) -> Box<dyn Cluster + 'a> {
         let (mut setup, nodes) = (self.setup.clone(), &test.options.nodes);
         setup.settings.extend_from_slice(&test.variation.settings);
-        let mut cluster = SimulatedCluster::new(&self.plugin, nodes.len(), setup, test.seed);
-        set_run_model(&mut cluster, test);
-        if self.successor.is_some() || is_shell(&test.variation) {
-            set_swap_model(&mut cluster, self.swap_model);
-        }
+        let cluster = SimulatedCluster::new(&self.plugin, nodes.len(), setup, test.seed).for_test(test);
         Box::new(
             cluster.with_versions(&test.variation.versions, nodes).with_successor(self.successor.as_ref()),
         )

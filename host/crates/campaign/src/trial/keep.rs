@@ -66,9 +66,6 @@ fn give_back_memory() {
     }
 }
 
-/// The version of the swap model that new runs record.
-const SWAP_MODEL: u8 = 8;
-
 impl Keeping {
     /// Creates the settings for storing runs of `spec` in `store`, with reports enabled. `file` is the plugin
     /// or program under test.
@@ -76,12 +73,6 @@ impl Keeping {
         // A path such as `.` has no file name, so resolve it to get the directory's name.
         let resolved = file.file_name().is_none().then(|| file.canonicalize().ok()).flatten();
         let name = resolved.as_deref().unwrap_or(file).file_name().unwrap_or_default().to_string_lossy();
-        let mut spec = spec.clone();
-        // Clear these model versions, because `write_schedule` appends them to the flags itself.
-        (spec.liveness_model, spec.run_model) = (None, None);
-        if spec.successor().is_some() || spec.shell {
-            spec.swap_model.get_or_insert(SWAP_MODEL);
-        }
         Keeping {
             store: store.to_owned(),
             subject: name.trim_end_matches(".wasm").to_owned(),
@@ -246,7 +237,6 @@ fn write_schedule(test: &Test, header: &Header, run: &Run, folder: &Path) -> Res
         let (load, recovery_ms) = (load_ns as f64 / 1e9, test.liveness.recovery_time_ns / 1_000_000);
         header.test.push_str(&format!(" --time-limit {load} --recovery-time {recovery_ms}ms"));
     }
-    header.record_models(test, &*workload);
     scenario::write(&mut out, &header, names, run.decisions(&test.options, &*workload))?;
     Ok(out.finish()?)
 }

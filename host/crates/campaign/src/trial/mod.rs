@@ -7,6 +7,7 @@ pub mod components;
 pub(crate) mod declared;
 mod keep;
 pub mod load;
+pub mod provenance;
 pub mod rerun;
 pub mod scenario;
 pub mod spec;

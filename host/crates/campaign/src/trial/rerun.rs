@@ -10,7 +10,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use anyhow::{Result, anyhow, bail};
 use glomers_checker::checker::verdict::Finding;
 use glomers_checker::checker::{Anomaly, Valid};
-use glomers_protocol::quote;
+use glomers_protocol::{HOST, json, quote};
 use glomers_report::store;
 use glomers_runtime::guest::TrapCause;
 use glomers_simulator::inspection::Inspection;
@@ -18,7 +18,11 @@ use glomers_simulator::inspection::budget::{has_omitted_states, limit_states};
 use glomers_simulator::inspection::turns::Turn;
 use glomers_simulator::{Progress, Run, Test};
 
-use super::{Outcome, Trial, scenario};
+use super::provenance::Cause;
+use super::scenario::{self, Scenario};
+use super::spec::shell::quoted_path;
+use super::{Outcome, Trial};
+use crate::subject::Subject;
 
 /// The factor by which a counterexample may record more node state than an ordinary failing run. The extra
 /// cost is small compared with the many runs that shrinking needed.
@@ -99,7 +103,7 @@ impl Trial {
     /// the stored run, or if inspection changes it.
     pub fn stored_turns(&self, schedule: &Path) -> Result<Vec<Turn>> {
         let plain = self.run_as(&self.test, &mut |_| {}).run;
-        if let Some(difference) = difference_from_stored(schedule, &plain) {
+        if let Some(difference) = difference_in_events(schedule, &*self.subject, &plain) {
             bail!(difference);
         }
         let mut inspected = self.test.clone();
@@ -129,7 +133,8 @@ impl Trial {
             RecordedRun { outcome: self.run_as(&test, progress), test, side_effect: None, difference: None }
         };
         let compared = |run: RecordedRun| RecordedRun {
-            difference: schedule.and_then(|schedule| difference_from_stored(schedule, &run.outcome.run)),
+            difference: schedule
+                .and_then(|schedule| difference_from_stored(schedule, &*self.subject, &run.outcome)),
             ..run
         };
         let inspected = compared(record(false));
@@ -185,13 +190,49 @@ pub fn compare(run: &Run, again: &Run) -> Result<()> {
     Err(anyhow!("two runs with the same seed differ, first in event {}:{difference}", difference.at))
 }
 
-/// Describes how `replay` differs from the run that is stored next to the `schedule` file. Returns `None` if
-/// the runs are identical, or if the schedule does not belong to a stored run.
-pub fn difference_from_stored(schedule: &Path, replay: &Run) -> Option<String> {
+/// Describes how `replay`, a run of `subject`, differs from the run that is stored next to the `schedule`
+/// file, and why. Returns `None` if the runs are identical, or if the schedule does not belong to a stored run.
+pub fn difference_from_stored(schedule: &Path, subject: &dyn Subject, replay: &Outcome) -> Option<String> {
+    difference_in_events(schedule, subject, &replay.run)
+        .or_else(|| difference_in_verdict(schedule, subject, replay.results.valid))
+}
+
+/// The directory of the stored run whose schedule this is.
+fn run_folder(schedule: &Path) -> Option<&Path> {
     let folder = schedule.parent()?;
-    if store::file::find(&folder.join(scenario::NAME)) != store::file::find(schedule) {
+    (store::file::find(&folder.join(scenario::NAME)) == store::file::find(schedule)).then_some(folder)
+}
+
+/// Names the cause of a difference between releases, and the command that shows the stored run.
+fn explain_release(cause: &Cause, folder: &Path) -> String {
+    let folder = quoted_path(if folder.as_os_str().is_empty() { Path::new(".") } else { folder });
+    format!("{cause}. The stored history and verdict are unchanged: {HOST} report {folder}")
+}
+
+/// Another release can judge the same events differently.
+fn difference_in_verdict(schedule: &Path, subject: &dyn Subject, valid: Valid) -> Option<String> {
+    let folder = run_folder(schedule)?;
+    let results = store::file::read_json(&folder.join(store::RESULTS)).ok()?;
+    let stored = json::field(&results, "valid?")?.parse::<bool>().map_or(Valid::Unknown, Valid::from);
+    if stored == valid {
         return None;
     }
+    let cause = Cause::of_other_release(&Scenario::read(schedule).ok()?, subject)?;
+    Some(format!(
+        "this replay differs from the stored run in its verdict. {}",
+        explain_release(&cause, folder)
+    ))
+}
+
+fn difference_in_events(schedule: &Path, subject: &dyn Subject, replay: &Run) -> Option<String> {
+    let folder = run_folder(schedule)?;
+    let cause = || match Scenario::read(schedule).ok().and_then(|scenario| Cause::of(&scenario, subject)) {
+        None => "The schedule, the flags or a file that they name have changed, or the stored run used real \
+                 time or --inspect"
+            .to_owned(),
+        Some(cause @ Cause::Code { .. }) => cause.to_string(),
+        Some(cause) => explain_release(&cause, folder),
+    };
     let differs = |file: &'static str, replayed: &mut dyn Iterator<Item = String>| {
         let mut damage = None;
         let lines = store::file::open(&folder.join(file)).ok()?.lines();
@@ -204,9 +245,9 @@ pub fn difference_from_stored(schedule: &Path, replay: &Run) -> Option<String> {
                 format!("cannot compare this run with the stored one: {}: {error}", path.display())
             }
             None => format!(
-                "this replay differs from the stored run. The plugin, the schedule or the flags have \
-                 changed, or the stored run used real time or --inspect. Line {} of {}, then the same \
-                 line of the replay:{difference}",
+                "this replay differs from the stored run. {}. Line {} of {}, then the same line of the \
+                 replay:{difference}",
+                cause(),
                 difference.at + 1,
                 path.display()
             ),

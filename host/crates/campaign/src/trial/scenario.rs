@@ -9,18 +9,17 @@ use glomers_checker::checker::{Anomaly, Valid};
 use glomers_protocol::excerpt;
 use glomers_report::store;
 use glomers_simulator::Test;
-use glomers_simulator::liveness::awaits_late_values;
 use glomers_simulator::nemesis::FaultAction;
 use glomers_simulator::results::Results;
-use glomers_simulator::run_model::RunModel;
 use glomers_simulator::schedule::{Entry, Names, Schedule, complaint};
 use glomers_simulator::versions::Builds;
-use glomers_simulator::workload::Workload;
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
+use super::provenance::RELEASE;
 use super::spec::stored;
+use crate::subject::Subject;
 
 /// The version of the schedule file format.
 pub const VERSION: u32 = 1;
@@ -39,6 +38,8 @@ pub struct Scenario {
     pub path: PathBuf,
     /// The file's fields other than the schedule entries.
     pub header: Header,
+    /// The release that recorded the file, unless that is this release or the file was written by hand.
+    pub(super) other_release: Option<String>,
     /// The line number and JSON text of each schedule entry.
     entries: Vec<(usize, String)>,
 }
@@ -51,6 +52,9 @@ pub struct Header {
     /// The version of the schedule file format.
     #[serde(default = "version")]
     pub version: u32,
+    /// The version of the host that wrote the file. [`write`] sets it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub release: Option<String>,
     /// A description of the scenario, for human readers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub about: Option<String>,
@@ -84,17 +88,17 @@ impl Header {
         self.program.split_first().filter(|_| self.plugin.is_some())
     }
 
-    /// Appends the version of the run model to the flags. Also appends the version of the liveness model if
-    /// it can affect a replay.
-    pub(crate) fn record_models(&mut self, test: &Test, workload: &dyn Workload) {
-        self.test.push_str(match test.variation.model {
-            RunModel::First => "",
-            RunModel::Second => " --run-model 2",
-            RunModel::Third => " --run-model 3",
-            _ => " --run-model 4",
-        });
-        if awaits_late_values(&test.liveness) && workload.has_final_phase() {
-            self.test.push_str(" --liveness-model 2");
+    fn hash(&self) -> Option<&String> {
+        self.plugin.as_ref()?.hash.as_ref()
+    }
+
+    /// Names the release that recorded the schedule, unless it is this one. Before schedules named their
+    /// release, a recorded one had a hash or the flag of a model.
+    fn other_release(&self) -> Option<String> {
+        match &self.release {
+            Some(release) => (release != RELEASE).then(|| format!("host {}", excerpt(release, 60))),
+            None => (self.hash().is_some() || stored::without_retired(&self.test) != self.test)
+                .then(|| "an earlier release".to_owned()),
         }
     }
 
@@ -153,6 +157,7 @@ impl Scenario {
         let text = text.with_context(|| format!("cannot read {}", path.display()))?;
         let wrong = |error: serde_json::Error| nonsense(path, error.line(), &complaint(&error));
         let mut header: Header = serde_json::from_str(&text).map_err(wrong)?;
+        let other_release = header.other_release();
         header.test = stored::flags_as_read(&header.test);
         super::builds::resolve(&mut header.plugin, &mut header.test, &store::file::find(path))?;
         let Decisions { schedule } = serde_json::from_str(&text).map_err(wrong)?;
@@ -166,7 +171,12 @@ impl Scenario {
             (line, entry.get().to_owned())
         });
         let entries = entries.collect();
-        Ok(Scenario { path: path.to_owned(), header, entries })
+        Ok(Scenario { path: path.to_owned(), header, other_release, entries })
+    }
+
+    /// Whether the schedule was recorded with the code of `subject`. `None` if the schedule has no hash.
+    pub fn has_code_of(&self, subject: &dyn Subject) -> Option<bool> {
+        Some(Some(self.header.hash()?) == subject.name().and_then(|name| name.hash.as_ref()))
     }
 
     /// Fails unless `expect` is absent, `valid` or a known anomaly.
@@ -263,7 +273,11 @@ pub fn write(
     names: Names<'_>,
     entries: impl Iterator<Item = Entry>,
 ) -> io::Result<()> {
-    let header = Header { test: stored::flags_to_write(&header.test), ..header.clone() };
+    let header = Header {
+        release: Some(RELEASE.to_owned()),
+        test: stored::flags_to_write(&header.test),
+        ..header.clone()
+    };
     let mut fields = serde_json::to_value(&header)?.as_object().cloned().unwrap_or_default();
     if header.simulated_program().is_some() {
         let rename =

@@ -1,7 +1,7 @@
 //! Plans the swaps that a rolling upgrade lacks: during an open call, of all nodes at once, and back to the
 //! first plugin.
 //!
-//! They come on top of those of the nemesis or the rounds, and only in swap model 3.
+//! They come on top of those of the nemesis or the rounds.
 
 use rand::RngExt;
 
@@ -29,7 +29,7 @@ pub(super) struct Swaps {
 
 impl Swaps {
     pub fn of(test: &Test) -> Option<Swaps> {
-        test.varies_swaps().then(|| Swaps {
+        test.faults.successor().is_some().then(|| Swaps {
             nodes: test.options.nodes.len(),
             mean_gap_ns: (2 * test.nemesis_interval_ns).min(test.time_limit_ns / MIN_PER_RUN).max(MIN_GAP_NS),
             due_ns: u64::MAX,

@@ -26,7 +26,7 @@ pub(super) fn check(test: &Test, workload: &dyn Workload, run: &Run) -> Results 
     let (rejected, malformed): (Vec<_>, Vec<_>) =
         results.exceptions.findings(run).into_iter().partition(|_| rules.forbid_malformed_replies());
     results.nodes.valid = Valid::worst([results.nodes.valid, Valid::from(rejected.is_empty())]);
-    let outages = results.excuse_outages(test, run);
+    let outages = results.excuse_outages(run);
     let no_swap = swaps::none_succeeded(test, run);
     results.valid = results.worst_part().max(if no_swap.is_some() { Valid::Unknown } else { Valid::True });
     results.violations = results.collect_violations(run, rejected);
@@ -89,8 +89,8 @@ impl Results {
     }
 
     /// Withdraws the findings about failed operations if faults explain them, and describes those faults.
-    fn excuse_outages(&mut self, test: &Test, run: &Run) -> Vec<Finding> {
-        let applies = swaps::ended_early(run).is_none() && test.variation.model.uses_all_evidence();
+    fn excuse_outages(&mut self, run: &Run) -> Vec<Finding> {
+        let applies = swaps::ended_early(run).is_none();
         let outages = if applies { outage::findings(run, &self.stats) } else { Vec::new() };
         if !outages.is_empty() {
             self.stats.total.valid = Valid::Unknown;
@@ -204,7 +204,7 @@ fn check_workload(test: &Test, workload: &dyn Workload, run: &Run) -> Checked {
     }
     server::qualify(&mut checked, test, run);
     if test.strict.is_some() {
-        let checks_replies = is_complete && test.checks_ignored_replies();
+        let checks_replies = is_complete && test.strict.is_some();
         let check = || if checks_replies { workload.check_ignored_replies(history) } else { Vec::new() };
         workload::apply_strict_checks(&mut checked, check);
     }

@@ -11,7 +11,6 @@ use self::ring::{Handler, Message, Node, SECOND_NS};
 use super::*;
 use crate::cluster::{Death, SwapIncident};
 use crate::liveness::Scope;
-use crate::run_model::RunModel;
 use crate::strategies::Delay;
 
 fn test_of(workload: &str, nodes: usize, seconds: u64) -> Test {
@@ -54,9 +53,6 @@ fn a_node_that_stops_answering_is_unproven() {
         let text = unresponsive_node(&run).unwrap();
         assert!(text.starts_with(expected), "{text}");
     }
-    let mut test = test_of("g-counter", 1, 4);
-    test.variation.model = RunModel::First;
-    assert_eq!(Verdict::of(&ring::run(&test, stops_adding).1), Verdict::Valid);
 }
 
 #[test]
@@ -132,20 +128,20 @@ fn a_node_that_answers_only_known_values_has_stopped() {
 
 #[test]
 fn further_requests_leave_no_trace_in_the_run() {
-    let record = |model| {
-        let mut test = test_of("g-counter", 3, 4);
-        (test.variation.model, test.network.latency.mean_ms) = (model, 10);
-        test.network.latency.distribution = crate::network::Distribution::Uniform;
-        let (run, results) = ring::run(&test, |node, message| match message.kind() {
-            "ask" => {}
-            _ if is_request(node, message) => stops_after_two_seconds(node, message),
-            _ => node.ask_next(),
-        });
-        assert_eq!(unresponsive_node(&run).is_some(), model == RunModel::Second);
-        let metrics = json!([results.net, results.stats, results.perf, results.nodes]);
-        (run.journal.hash(), run.decided, run.events, run.ended_ns, metrics)
-    };
-    assert_eq!(record(RunModel::Second), record(RunModel::First));
+    let mut test = test_of("g-counter", 3, 4);
+    test.network.latency.mean_ms = 10;
+    let (run, _) = ring::run(&test, |node, message| match message.kind() {
+        "ask" => {}
+        _ if is_request(node, message) => stops_after_two_seconds(node, message),
+        _ => node.ask_next(),
+    });
+    assert!(unresponsive_node(&run).is_some());
+    let events: Vec<serde_json::Value> =
+        run.journal.lines().map(|line| serde_json::from_str(&line).unwrap()).collect();
+    let is_request =
+        |event: &&serde_json::Value| event["body"]["type"] == "add" || event["body"]["type"] == "read";
+    assert_eq!(events.iter().filter(is_request).count(), run.history.completed().count());
+    assert!(events.iter().all(|event| event["time"].as_u64().unwrap() <= run.ended_ns));
 }
 
 fn death() -> Death {

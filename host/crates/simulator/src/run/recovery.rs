@@ -179,9 +179,7 @@ impl Loop<'_> {
             self.await_convergence(check)?;
         }
         // A server may lack an operation, and that of a workload component may block by design.
-        let needs_every_type = self.test.variation.model.probes_refusals()
-            && self.test.workload.descriptor().is_some()
-            && !self.world.has_clients;
+        let needs_every_type = self.test.workload.descriptor().is_some() && !self.world.has_clients;
         if scope.is_some() && needs_every_type {
             self.begin_stage("probing nodes");
             self.probe_unserved(check).1?;

@@ -50,7 +50,7 @@ pub(super) struct World {
     has_adversary: bool,
     /// Whether the adversary has started to watch messages for targeted faults.
     is_ambushing: bool,
-    /// Whether the load has begun in a run that varies its swaps.
+    /// Whether the load has begun in a run with swaps.
     varies_swaps: bool,
     has_shapes: bool,
     /// A structural hash of each message, by ID. Empty unless the adversary, coverage or rounds need it.
@@ -216,7 +216,7 @@ impl World {
     /// time 0 gets no targeted faults, so that seeds from earlier releases keep their runs.
     pub fn begin_load(&mut self, test: &Test) {
         (self.load_began_ns, self.network.is_calm) = (self.now_ns, false);
-        self.varies_swaps = test.varies_swaps();
+        self.varies_swaps = test.faults.successor().is_some();
         self.is_ambushing = self.has_adversary && (self.now_ns > 0 || test.is_search());
     }
 

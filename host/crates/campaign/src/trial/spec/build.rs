@@ -10,12 +10,11 @@ use glomers_runtime::node::disk::DiskLimits;
 use glomers_runtime::node::{Otherwise, Timeouts};
 use glomers_services as services;
 use glomers_simulator::inspection::Inspection;
-use glomers_simulator::liveness::{Liveness, Scope, keep_first_final_reads};
+use glomers_simulator::liveness::{Liveness, Scope};
 use glomers_simulator::nemesis::{Fault, Faults};
 use glomers_simulator::network::{self, Latency, LinkMode};
 use glomers_simulator::operator::{self, Declaration, NO_ACTIONS};
 use glomers_simulator::random::Seed;
-use glomers_simulator::run_model::RunModel;
 use glomers_simulator::simulated::Setup;
 use glomers_simulator::strategies::{Branch, Strategies, Variation, set_shell, set_transient_delays};
 use glomers_simulator::{Test, workload};
@@ -160,9 +159,6 @@ impl TestSpec {
         liveness.recovery_time_ns = self.recovery_time.max(least).as_nanos() as u64;
         let invariants = self.final_invariant.iter().map(|expression| invariant(expression, expression));
         liveness.invariants = invariants.collect::<Result<_>>()?;
-        if self.liveness_model == Some(1) {
-            keep_first_final_reads(&mut liveness);
-        }
         Ok(liveness)
     }
 
@@ -222,13 +218,6 @@ impl TestSpec {
             .branches
             .extend(self.branch.iter().map(|&(at_ns, seed)| Branch { at_ns, seed: Seed(seed) }));
         variation.branches.sort_by_key(|branch| branch.at_ns);
-        variation.varies_swaps = self.successor().is_some() && !matches!(self.swap_model, Some(1 | 2));
-        variation.model = match self.run_model {
-            Some(1) => RunModel::First,
-            Some(2) => RunModel::Second,
-            Some(3) => RunModel::Third,
-            _ => RunModel::default(),
-        };
         set_transient_delays(&mut variation, &self.transient_delays);
         set_shell(&mut variation, self.shell);
         variation.max_skew_ms = self.max_skew.map_or(0, |skew| skew.as_millis() as u64);

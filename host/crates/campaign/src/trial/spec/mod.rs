@@ -12,7 +12,7 @@ mod option_set;
 mod options;
 mod resolved;
 pub mod shell;
-pub(crate) mod stored;
+pub mod stored;
 #[cfg(test)]
 mod tests;
 pub mod toml_file;

@@ -9,7 +9,6 @@ use bytesize::ByteSize;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, ValueEnum};
 use glomers_checker::checker::availability::Availability;
-use glomers_programs::ProcessModel;
 use glomers_simulator::nemesis::{Fault, Faults};
 use glomers_simulator::network::{Distribution, LinkMode};
 use glomers_simulator::random::Probability;
@@ -90,11 +89,6 @@ pub struct TestOptions {
     /// Set an environment variable for --program. Can be repeated.
     #[arg(long, value_name = "KEY=VALUE", value_parser = setting, help_heading = "Cluster")]
     pub env: Vec<(String, String)>,
-
-    /// Version of the process model for --program. Schedules record it. A schedule without this flag uses
-    /// version 1, except that a server uses the latest version.
-    #[arg(long, hide = true, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=ProcessModel::LATEST.number().into()))]
-    pub process_model: Option<u8>,
 
     /// Memory limit for each node.
     ///
@@ -339,10 +333,6 @@ pub struct TestOptions {
     #[arg(long, help_heading = "Faults")]
     pub swap_fresh: bool,
 
-    /// Version of the swap model. Schedules record it, so that they replay with the rules of their release.
-    #[arg(long, hide = true, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=8))]
-    pub(crate) swap_model: Option<u8>,
-
     /// Minimum fraction of operations that must succeed.
     ///
     /// Takes a number from 0 to 1, or `total`.
@@ -411,14 +401,6 @@ pub struct TestOptions {
     #[arg(long, value_name = "TIME", default_value = "5m", value_parser = duration, help_heading = "Verdict")]
     #[serde(with = "notation")]
     pub recovery_time: Duration,
-
-    /// Version of the liveness check. Schedules record it; version 1 does not wait for late values.
-    #[arg(long, hide = true, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=2))]
-    pub(crate) liveness_model: Option<u8>,
-
-    /// Version of the rules for clocks, inspection and verdicts. Schedules record it.
-    #[arg(long, hide = true, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=4))]
-    pub(crate) run_model: Option<u8>,
 
     /// Marks a run of `host shell`. Such a run does not fail merely because few operations succeeded.
     #[arg(long, hide = true)]

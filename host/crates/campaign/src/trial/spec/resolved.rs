@@ -46,8 +46,6 @@ impl TestSpec {
             swarm: None,
             strategies: None,
             crash_failover: None,
-            liveness_model: None,
-            run_model: None,
             vary: Vec::new(),
             branch: Vec::new(),
             settings: [&self.settings[..], &test.variation.settings].concat(),

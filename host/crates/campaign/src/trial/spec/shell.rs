@@ -5,6 +5,8 @@ use std::path::Path;
 
 use clap::{Args, Command};
 
+use super::stored;
+
 /// Why options could not be parsed or combined.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -38,6 +40,9 @@ pub fn parse<T: Args>(flags: &str) -> Result<T, SpecError> {
         return Err(SpecError::Invalid("flags cannot contain a NUL character".to_owned()));
     }
     let words = shlex::split(flags).ok_or(SpecError::UnterminatedQuote)?;
+    if let Some(step) = stored::upgrade_step(&words) {
+        return Err(SpecError::Invalid(step));
+    }
     let command = Command::new("host test").no_binary_name(true).args_override_self(true);
     let matches = T::augment_args(command).try_get_matches_from(words);
     matches.and_then(|matches| T::from_arg_matches(&matches)).map_err(|error| {

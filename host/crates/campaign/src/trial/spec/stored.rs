@@ -1,4 +1,5 @@
-//! Preserves the meaning of the flags in stored schedules when a flag's default changes.
+//! Reads the flags that earlier releases stored as text: in schedules, `test.json`, corpora and `host.toml`.
+//! No other module knows the flags that are retired, or the defaults that have changed.
 //!
 //! By default, Kafka clients start reading a new key at offset 0. Older releases started at the committed
 //! offset, and their schedules have no `--kafka-start` flag. A schedule without that flag therefore gets the
@@ -9,12 +10,69 @@ use crate::targets::Target;
 
 const KAFKA_START: &str = "kafka-start";
 
-/// Returns the flags of a stored schedule, with the old defaults added for options that the schedule does not
-/// name.
+/// Each of these selected a version of the simulator's rules.
+const MODEL_FLAGS: [&str; 4] = ["--run-model", "--liveness-model", "--swap-model", "--process-model"];
+
+const STRATEGIES: &str = "--strategies";
+const RETIRED_STRATEGY: &str = "timers";
+
+/// Drops the retired flags and the retired strategy from stored flags, or from a stored command. Text that
+/// has neither is returned unchanged.
+pub fn without_retired(flags: &str) -> String {
+    match shlex::split(flags).map(|words| split_retired(&words)) {
+        Some((kept, Some(_))) => kept.iter().map(|word| shell::quoted(word)).collect::<Vec<_>>().join(" "),
+        _ => flags.to_owned(),
+    }
+}
+
+/// What to do about a retired flag or strategy among words that a user has typed, if they contain one.
+pub fn upgrade_step(words: &[String]) -> Option<String> {
+    Some(match split_retired(words).1? {
+        RETIRED_STRATEGY => {
+            format!("the strategy `{RETIRED_STRATEGY}` no longer exists; remove it from {STRATEGIES}")
+        }
+        flag => format!(
+            "{flag} no longer exists, because every run uses this release's rules; remove it, or use the \
+             release that recorded a run to replay it exactly"
+        ),
+    })
+}
+
+/// Returns the words that are still in use, and the name of a retired flag or strategy that was among them.
+fn split_retired(words: &[String]) -> (Vec<String>, Option<&'static str>) {
+    let (mut kept, mut retired) = (Vec::new(), None);
+    // The words after `--` belong to a program.
+    let (own, arguments) = words.split_at(words.iter().position(|word| word == "--").unwrap_or(words.len()));
+    let mut own = own.iter().map(String::as_str);
+    while let Some(word) = own.next() {
+        let (flag, attached) = word.split_once('=').map_or((word, None), |(flag, value)| (flag, Some(value)));
+        let mut value = || attached.or_else(|| own.next());
+        if let Some(model) = MODEL_FLAGS.into_iter().find(|model| *model == flag) {
+            value();
+            retired = Some(model);
+        } else if let Some(list) = (flag == STRATEGIES).then(value).flatten() {
+            let (dropped, names): (Vec<_>, Vec<_>) =
+                list.split(',').partition(|name| *name == RETIRED_STRATEGY);
+            retired = if dropped.is_empty() { retired } else { Some(RETIRED_STRATEGY) };
+            kept.push(format!(
+                "{flag}={}",
+                if names.is_empty() { "none".to_owned() } else { names.join(",") }
+            ));
+        } else {
+            kept.push(word.to_owned());
+        }
+    }
+    kept.extend_from_slice(arguments);
+    (kept, retired)
+}
+
+/// Returns the flags of a stored schedule, without the retired ones, and with the old defaults added for
+/// options that the schedule does not name.
 pub(in crate::trial) fn flags_as_read(flags: &str) -> String {
+    let flags = without_retired(flags);
     // Search the words instead of parsing a `TestSpec`, because a scenario may also contain flags that only
     // the CLI can parse.
-    let words = shlex::split(flags).unwrap_or_default();
+    let words = shlex::split(&flags).unwrap_or_default();
     let is_kafka =
         |(at, word): (usize, &String)| match word.strip_prefix("--workload").or(word.strip_prefix("-w")) {
             Some("") => words.get(at + 1).is_some_and(|name| name == "kafka"),
@@ -25,7 +83,7 @@ pub(in crate::trial) fn flags_as_read(flags: &str) -> String {
     // overrides it.
     match words.iter().enumerate().any(is_kafka) {
         true => format!("--{KAFKA_START} committed {flags}"),
-        false => flags.to_owned(),
+        false => flags,
     }
 }
 
@@ -61,6 +119,26 @@ mod tests {
 
     fn start(flags: &str) -> KafkaStart {
         flags_as_read(flags).parse::<TestSpec>().unwrap().workload_flags.kafka_start
+    }
+
+    #[test]
+    fn only_retired_flags_are_dropped() {
+        for (stored, read) in [
+            ("-w echo --run-model 4 --set 'a=b c' --swap-model=8", "-w echo --set 'a=b c'"),
+            ("--process-model 1 --liveness-model 2", ""),
+            ("--strategies rounds,timers,holds --rate 5", "--strategies=rounds,holds --rate 5"),
+            ("--strategies=timers", "--strategies=none"),
+            ("--run-model 1 -- --run-model 1", "-- --run-model 1"),
+        ] {
+            assert_eq!(without_retired(stored), read);
+            assert!(upgrade_step(&shlex::split(stored).unwrap()).is_some(), "{stored}");
+        }
+        for flags in
+            ["--strategies  rounds --set \"timers=--run-model\"", "--slow-timers n1=2 -- --swap-model 3"]
+        {
+            assert_eq!(without_retired(flags), flags);
+            assert_eq!(upgrade_step(&shlex::split(flags).unwrap()), None);
+        }
     }
 
     #[test]

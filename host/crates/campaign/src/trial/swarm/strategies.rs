@@ -122,8 +122,7 @@ impl Swarm {
             && test.all_faults().has(Fault::Kill)
             && test.variation.links == LinkMode::Unordered;
         test.variation.keeps_in_flight |= rng.random_ratio(3, 4) && can_restart;
-        // Draw and discard one number. Earlier releases used it for the `timers` strategy, and omitting the
-        // draw would change the later choices of every seed.
+        // The progress of a stored corpus counts seeds. Without this draw, they would choose other actions.
         _ = rng.random_ratio(1, 5);
         choose_actions(&mut test.variation.actions, rng);
     }

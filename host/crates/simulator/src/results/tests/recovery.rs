@@ -21,14 +21,12 @@ fn an_error_is_no_service() {
     let live = with_liveness(test_of("g-counter", 1, 4));
     let mut plain = live.clone();
     plain.liveness.scope = None;
-    let mut released = plain.clone();
-    released.variation.model = RunModel::Second;
-    let verdicts = |handler| [&released, &plain, &live].map(|test| Verdict::of(&ring::run(test, handler).1));
+    let verdicts = |handler| [&plain, &live].map(|test| Verdict::of(&ring::run(test, handler).1));
     for handler in [refuses::<11, 9999>, refuses::<22, 9999>, refuses::<1000, 9999>] {
-        assert_eq!(verdicts(handler), [Verdict::Valid, Verdict::Unproven, Verdict::Invalid]);
+        assert_eq!(verdicts(handler), [Verdict::Unproven, Verdict::Invalid]);
     }
     for handler in [refuses::<11, 200>, refuses::<1000, 200>] {
-        assert_eq!(verdicts(handler), [Verdict::Valid; 3]);
+        assert_eq!(verdicts(handler), [Verdict::Valid; 2]);
     }
 }
 
@@ -157,7 +155,7 @@ fn gossips<const STEP: u64>(node: &mut Node, message: &Message) {
 
 #[test]
 fn a_wait_ends_early_only_for_a_certain_violation_or_growing_messages() {
-    let mut test = Test { strict: Some(Strict::Answers), ..with_liveness(test_of("broadcast", 2, 1)) };
+    let test = Test { strict: Some(Strict::Answers), ..with_liveness(test_of("broadcast", 2, 1)) };
     let invents: Handler = |node, message| match message.kind() == "read" && node.name == "n0" {
         true => node.reply_with(message, json!({"messages": [-1]})),
         false => hoards(node, message),
@@ -171,8 +169,6 @@ fn a_wait_ends_early_only_for_a_certain_violation_or_growing_messages() {
     };
     assert_eq!(waits(&test), [true, true, false, false]);
     assert!(ring::run(&test, invents).1.problem("lost-element").is_none(), "the values may only be late");
-    test.variation.model = RunModel::Second;
-    assert_eq!(waits(&test), [true; 4]);
 }
 
 #[test]

@@ -13,9 +13,7 @@ fn assert_strict(workload: &str, kind: Anomaly, wrong: Handler, correct: Handler
     plain.options.concurrency = 2;
     (plain.options.flags.txn.key_count, plain.options.flags.txn.max_writes_per_key) = (2, 1_000);
     let strict = Test { strict: Some(Strict::Answers), ..plain.clone() };
-    let mut stored = strict.clone();
-    stored.variation.model = RunModel::First;
-    for (test, handler) in [(&plain, wrong), (&stored, wrong), (&strict, correct)] {
+    for (test, handler) in [(&plain, wrong), (&strict, correct)] {
         let results = ring::run(test, handler).1;
         assert_eq!(results.valid, Valid::True, "{}", results.reason());
     }

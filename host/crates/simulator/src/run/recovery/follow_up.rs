@@ -38,11 +38,9 @@ impl Loop<'_> {
         if !applies {
             return;
         }
-        let (mut stalls, model) = (self.unrecorded(Self::find_stalls), self.test.variation.model);
+        let mut stalls = self.unrecorded(Self::find_stalls);
         for stall in &mut stalls {
-            let is_known =
-                if stall.error.is_some() { model.probes_refusals() } else { model.uses_all_evidence() };
-            stall.is_doubt = stall.has_stopped && descriptor.is_served_by_every_node && is_known;
+            stall.is_doubt = stall.has_stopped && descriptor.is_served_by_every_node;
         }
         self.world.observed.stalls = stalls;
     }

@@ -12,7 +12,7 @@ use glomers_checker::checker::{Checked, Valid};
 use glomers_checker::history::{Contacts, History, Kind, Op, Process, Records};
 
 use super::{Check, Loop, Probe};
-use crate::liveness::{Repetition, awaits_late_values, may_be_late, timed_out_final_reads};
+use crate::liveness::{Repetition, may_be_late, timed_out_final_reads};
 use crate::run::NS_PER_MS;
 use crate::workload::Invocation;
 
@@ -23,7 +23,7 @@ impl Loop<'_> {
     /// Repeats the final reads while a late value could explain their results. Must be called before any
     /// probe writes.
     pub(super) fn await_late_values(&mut self, check: &mut Check) {
-        let applies = awaits_late_values(&self.test.liveness) && self.operations.workload.has_final_phase();
+        let applies = self.test.liveness.scope.is_some() && self.operations.workload.has_final_phase();
         if !applies || self.is_cut_short() {
             return;
         }
@@ -92,7 +92,7 @@ impl Loop<'_> {
     fn check_reads(&self, history: &History) -> Checked {
         let workload = &self.operations.workload;
         let mut checked = workload.check(history);
-        if self.test.checks_ignored_replies() && checked.violations.is_empty() {
+        if self.test.strict.is_some() && checked.violations.is_empty() {
             let is_final = |op: usize| history.outline(op).is_some_and(|op| op.is_final);
             let findings = workload.check_ignored_replies(history).into_iter();
             checked.warnings.extend(findings.filter(|finding| finding.op_index.is_some_and(is_final)));

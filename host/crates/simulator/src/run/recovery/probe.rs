@@ -159,8 +159,7 @@ impl Loop<'_> {
             return;
         }
         // A node may acknowledge a known value at once, although it cannot store a new one.
-        let may_freshen = self.test.variation.model.probes_refusals() || self.recorded.is_some();
-        if let Some((_, Some(write))) = probe.requests.last_mut().filter(|_| is_write && may_freshen) {
+        if let Some((_, Some(write))) = probe.requests.last_mut().filter(|_| is_write) {
             check.data.freshen(write);
         }
         self.readmit_if_possible(probe.node);

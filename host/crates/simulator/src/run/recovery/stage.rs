@@ -67,7 +67,7 @@ pub(super) struct Deadline {
 impl Loop<'_> {
     pub(super) fn begin_stage(&mut self, activity: &'static str) {
         self.stage = Some(Stage { activity, began_ns: self.world.now_ns, has_checked: false });
-        let is_watched = self.test.liveness.scope.is_some() && self.test.variation.model.detects_pile_ups();
+        let is_watched = self.test.liveness.scope.is_some();
         self.world.growth.pile_up = PileUp::since(is_watched.then_some(self.world.now_ns));
         self.world.growth.limit = Some(2 * self.world.growth.longest);
     }
@@ -87,7 +87,7 @@ impl Loop<'_> {
     pub(super) fn work(&self) -> u64 {
         let world = &self.world;
         let of_bytes = world.journal.bytes() / BYTES_PER_EVENT + world.growth.bytes / GROWN_BYTES_PER_EVENT;
-        world.unthrottled_events() + if self.test.variation.model.ends_waits_early() { of_bytes } else { 0 }
+        world.unthrottled_events() + of_bytes
     }
 
     pub(super) fn deadline(&self) -> Deadline {
@@ -125,7 +125,7 @@ impl Loop<'_> {
     /// Whether the history has a violation that no further reply can change. That is unknown for the checker
     /// of a workload component.
     pub(super) fn has_certain_violation(&self, load: &Operations<'_>) -> bool {
-        if !self.test.variation.model.ends_waits_early() || self.test.workload.descriptor().is_none() {
+        if self.test.workload.descriptor().is_none() {
             return false;
         }
         let history = self.history_of(&load.records, 0);

@@ -56,9 +56,7 @@ impl Loop<'_> {
         let Some((last, sent_ns)) = pending.last_request else { return };
         if op.kind == Kind::Ok || is_result && !self.demands_success() {
             // A node that has stopped storing writes may still acknowledge one that changes nothing.
-            if !(self.test.variation.model.probes_refusals()
-                && Data::of(self.test).is_void(&pending.invocation))
-            {
+            if !Data::of(self.test).is_void(&pending.invocation) {
                 self.note_served(node, last);
             }
             return;
