@@ -22,7 +22,7 @@ fn assert_ran_with(row: &Value, arguments: &[&str]) {
 
 #[test]
 fn each_program_and_command_in_a_list_runs() {
-    for fixtures in Fixtures::since("4795894") {
+    for fixtures in Fixtures::with("server/host.toml") {
         let [path, table, command] = grade(&fixtures, "1", 1);
         assert_ran_with(&path, &["--program programs/threads.wasm"]);
         assert_ran_with(&table, &["--program programs/threads.wasm", "--env LOG=off", "-- label"]);
@@ -33,7 +33,7 @@ fn each_program_and_command_in_a_list_runs() {
 
 #[test]
 fn the_pin_of_a_part_overrides_that_of_its_challenge() {
-    for fixtures in Fixtures::since("4795894") {
+    for fixtures in Fixtures::with("server/host.toml") {
         let [inherited] = grade(&fixtures, "3a", 0);
         assert_ran_with(&inherited, &["--plugin plugins/flood.wasm"]);
         let [overridden] = grade(&fixtures, "3b", 1);

@@ -9,49 +9,48 @@ use flate2::read::GzDecoder;
 use glomers_test_support::{host_executable, scratch};
 use tempfile::TempDir;
 
-/// The releases that `record.py` has recorded, oldest first.
-pub const RELEASES: [&str; 9] =
-    ["6000b72", "725df5b", "4795894", "a4b294de", "c4e64b01", "939cb437", "be001423", "ac518f71", "5d1e39ad"];
+/// The releases that have fixtures, oldest first.
+const RELEASES: [&str; 10] = [
+    "6000b72", "725df5b", "4795894", "a4b294de", "c4e64b01", "939cb437", "be001423", "ac518f71", "5d1e39ad",
+    "e0fd5571",
+];
 
 pub struct Fixtures {
     scratch: TempDir,
-    /// The index in [`RELEASES`].
-    index: usize,
 }
 
-fn index_of(release: &str) -> usize {
-    RELEASES.iter().position(|known| *known == release).expect(release)
+fn directory_of(release: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compatibility").join(release)
 }
 
 impl Fixtures {
-    /// The files that a release wrote, including those that are stored with an earlier release.
+    /// The files that a release wrote.
     pub fn of(release: &str) -> Fixtures {
         // The test harness shows this line if the test fails.
         println!("fixtures of {release}");
         let scratch = tempfile::tempdir().unwrap();
-        let releases = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compatibility");
-        unpack(&releases.join(release), scratch.path());
-        let inherited = fs::read_to_string(releases.join(release).join("inherited.txt"));
-        for original in inherited.expect("`inherit.py` has listed the inherited fixtures").lines() {
-            let (_, name) = original.split_once('/').expect(original);
-            unpack(&releases.join(original), &scratch.path().join(name));
-        }
-        Fixtures { scratch, index: index_of(release) }
+        unpack(&directory_of(release), scratch.path());
+        Fixtures { scratch }
     }
 
-    /// The fixtures of every release.
-    pub fn all() -> impl Iterator<Item = Fixtures> {
-        RELEASES.into_iter().map(Fixtures::of)
+    /// The fixtures of each release that has this file or directory. There must be one.
+    pub fn with(name: &str) -> impl Iterator<Item = Fixtures> + use<> {
+        let releases = Vec::from_iter(RELEASES.into_iter().filter(|it| directory_of(it).join(name).exists()));
+        assert!(!releases.is_empty(), "no release has {name}");
+        releases.into_iter().map(Fixtures::of)
     }
 
-    /// The fixtures of `release` and of every later one.
-    pub fn since(release: &str) -> impl Iterator<Item = Fixtures> {
-        RELEASES[index_of(release)..].iter().map(|release| Fixtures::of(release))
+    /// The relative paths of the entries of a directory.
+    pub fn list(&self, directory: &str) -> Vec<String> {
+        let entries = fs::read_dir(self.path(directory)).expect(directory);
+        entries.map(|entry| format!("{directory}/{}", entry.unwrap().file_name().display())).collect()
     }
 
-    /// Whether the fixtures are older than `release`.
-    pub fn is_before(&self, release: &str) -> bool {
-        self.index < index_of(release)
+    /// Extracts a tar archive into the top directory.
+    #[cfg(unix)]
+    pub fn extract(&self, archive: &str) {
+        let status = Command::new("tar").args(["-xmf", archive]).current_dir(&self.scratch).status();
+        assert!(status.unwrap().success(), "{archive}");
     }
 
     pub fn path(&self, name: &str) -> PathBuf {
@@ -60,22 +59,11 @@ impl Fixtures {
 
     /// Reads a text file, or its compressed form in a store.
     pub fn read(&self, name: &str) -> String {
-        String::from_utf8(host::report::store::file::read(&self.path(name)).expect(name)).unwrap()
+        String::from_utf8(glomers_report::store::file::read(&self.path(name)).expect(name)).unwrap()
     }
 
     pub fn json(&self, name: &str) -> serde_json::Value {
         serde_json::from_str(&self.read(name)).expect(name)
-    }
-
-    pub fn json_lines(&self, name: &str) -> Vec<serde_json::Value> {
-        self.read(name).lines().map(|line| serde_json::from_str(line).expect(name)).collect()
-    }
-
-    /// Edits the copy of a text file, which must contain `from`.
-    pub fn replace(&self, name: &str, from: &str, to: &str) {
-        let text = self.read(name);
-        assert!(text.contains(from), "{name} lacks `{from}`");
-        fs::write(self.path(name), text.replace(from, to)).unwrap();
     }
 
     pub fn command(&self, arguments: &str) -> Command {
@@ -93,6 +81,23 @@ impl Fixtures {
         let [stdout, stderr] = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
         assert_eq!(output.status.code(), Some(status), "host {arguments}\n{stdout}{stderr}");
         stdout.into_owned()
+    }
+
+    /// Runs a command with `--json`, and returns its `valid?` and its standard error.
+    #[track_caller]
+    pub fn judge(&self, arguments: &str) -> (serde_json::Value, String) {
+        let output = self.command(&format!("{arguments} --json")).output().unwrap();
+        let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
+        let Ok(mut results) = serde_json::from_slice::<serde_json::Value>(&output.stdout) else {
+            panic!("host {arguments}\n{stderr}")
+        };
+        (results["valid?"].take(), stderr)
+    }
+
+    /// Replays a schedule, and returns its `valid?`.
+    #[track_caller]
+    pub fn replay(&self, schedule: &str) -> serde_json::Value {
+        self.judge(&format!("test --no-report --schedule {schedule}")).0
     }
 }
 

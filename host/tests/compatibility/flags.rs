@@ -8,7 +8,7 @@ use super::fixtures::Fixtures;
 fn released_flags_are_still_recognized() {
     // Each check starts a process, and most commands and flags are in every release.
     let mut checked = BTreeSet::new();
-    for fixtures in Fixtures::all() {
+    for fixtures in Fixtures::with("flags.txt") {
         for line in fixtures.read("flags.txt").lines() {
             let (command, flags) = line.strip_prefix("host").unwrap().split_once(':').unwrap();
             let is_rejected = |flag: &str| {

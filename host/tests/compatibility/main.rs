@@ -1,19 +1,18 @@
-//! Files, flags and Rust paths of earlier releases keep working. `README.md` describes the fixtures.
+//! The data that earlier releases stored opens whole, and their flags and sources keep working. `README.md` describes the fixtures.
 
 mod adapters;
 #[cfg(unix)]
+mod buckets;
+#[cfg(unix)]
 mod challenges;
-mod continuations;
+mod corpora;
 #[cfg(unix)]
 mod disks;
-mod faults;
 mod fixtures;
 #[cfg(unix)]
 mod flags;
-mod jobs;
 #[cfg(unix)]
 mod migration;
-mod models;
 mod outages;
 #[cfg(target_os = "linux")]
 mod programs;
@@ -28,6 +27,7 @@ mod servers;
 mod shell;
 #[cfg(unix)]
 mod states;
-mod swaps;
+#[cfg(unix)]
+mod store;
 
 glomers_test_support::prepare_process!();

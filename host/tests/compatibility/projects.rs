@@ -9,7 +9,6 @@ use super::fixtures::{Fixtures, unpack};
 #[test]
 #[ignore = "suite: rust"]
 fn released_sources_build_and_pass_their_tests() {
-    // Each project compiles its own copy of the SDK, so later releases rely on the record of the SDK's API instead.
     let fixtures = Fixtures::of("6000b72");
     // Otherwise the name would resolve to the released binary.
     fs::remove_dir_all(fixtures.path("plugins")).unwrap();

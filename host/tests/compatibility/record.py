@@ -13,132 +13,35 @@ import re
 import shlex
 import shutil
 import signal
+import socket
 import subprocess
 import sys
 import tempfile
 import time
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 HOST, PLUGINS, CHECKOUT, OUTPUT = (Path(argument).resolve() for argument in sys.argv[1:])
+FIXTURES = Path(__file__).resolve().parent
+SOURCES = FIXTURES / "sources"
 FLOOD = "-w broadcast --plugin flood --node-count 3 --seed 1"
-STORES = {
-    "valid": "--time-limit 3 --rate 10 --latency 10 --nemesis partition,kill,loss --nemesis-interval 1",
-    "invalid": "--time-limit 3 --rate 10 --nemesis wipe --nemesis-interval 1 --strict",
-    "compressed": "--time-limit 2 --rate 60 --node-count 10 --topology total",
-}
-SHORT = "--node-count 3 --time-limit 2 --rate 15"
-# Runs of which only the schedule and the history are kept.
-SCHEDULES = {
-    "rounds": "-w broadcast --plugin flood --node-count 3 --nemesis partition,kill,pause,duplicate --seed 3 "
-    "--strategies=rounds,triggers,restarts,holds,timers --liveness=all",
-    "actions": f"-w unique-ids --plugin operated {SHORT} --actions add-node,remove-node,reset "
-    "--nemesis-interval 0.3 --seed 1",
-    "upgrades": f"{FLOOD} {SHORT} --latency 20 --links ordered --nemesis partition,upgrade=plugins/flood.wasm,rollback "
-    "--nemesis-interval 0.4",
-}
-SWAP = f"{SHORT} --latency 20 --nemesis-interval 0.3 --seed 1"
-# Schedules of swaps, with their exit statuses. The source of the plugin `unstable` describes its versions.
-SWAPS = {
-    "swaps": (f"-w broadcast --plugin flood {SWAP} --nemesis partition,swap=plugins/flood.wasm", 0),
-    "rollbacks": (f"-w broadcast --plugin unstable-A {SWAP} --rate 40 --nemesis swap=plugins/unstable-B.wasm", 1),
-    "busy-rollbacks": (f"-w unique-ids --plugin unstable-A {SWAP} --rate 40 --nemesis swap=plugins/unstable-D.wasm", 1),
-    "refused-swaps": (f"-w broadcast --plugin flood {SWAP} --nemesis swap=plugins/unstable-A.wasm", 2),
-}
-DESIGNS = Path(__file__).resolve().parent / "sources/designs.rs"
-# Built on the SDK of a4b294de, the last one that does not list its tasks.
-UNLISTED = Path(__file__).resolve().parent / "c4e64b01/plugins/designs-unlisted.wasm.gz"
-DESIGN_TEST = "-w broadcast --node-count 3 --rate 8 --latency 40 --time-limit 4 --nemesis-interval 1 --seed 1"
-# Some of these partitions last longer than a swap waits.
-OUTAGE = "--time-limit 14 --rate 3 --nemesis-interval 4 --nemesis partition,swap"
-CALM = "--nemesis swap"
-# Runs that reach each decision of a swap. The source of the plugin `designs` describes its settings and versions.
-SWAP_RUNS = {
-    "flood-in-outage": f"--plugin flood {OUTAGE}=flood",
-    "flood-with-kills": "--plugin flood --latency-dist exponential --nemesis kill,pause,loss,swap=flood",
-    "fresh": f"--plugin flood --swap-fresh {CALM}=designs-A",
-    "fresh-rollback": f"--plugin designs-A --set crash=request --swap-fresh {CALM}=designs-C",
-    "degraded-by-request": f"--plugin designs-A --set crash=request {CALM}=designs-C",
-    "degraded-by-tick": f"--plugin designs-A --set crash=tick {CALM}=designs-C",
-    "poller": f"--plugin designs-A --set design=poller --latency 200 {CALM}=designs-A",
-    "staggered-poller": f"--plugin designs-A --set design=poller --latency-dist uniform {CALM}=designs-A",
-    "lazy-unlisted": f"--plugin designs-unlisted --set design=lazy {CALM}=designs-unlisted",
-    "retry-unlisted": f"--plugin designs-unlisted --set design=retry {OUTAGE}=designs-unlisted",
-    "crash-after-reply": f"--plugin designs-A --set design=batch --set crash=reply {CALM}=designs-B",
-    **{
-        design: f"--plugin designs-A --set design={design} {CALM}=designs-A"
-        for design in ("member", "forgetful", "steps", "slow", "lazy")
-    },
-    **{design: f"--plugin designs-A --set design={design} {OUTAGE}=designs-A" for design in ("retry", "batch")},
-    **{
-        f"crash-after-{place}": f"--plugin designs-A --set design=steps --set crash={place} {CALM}=designs-B"
-        for place in ("request", "tick", "sleep", "read", "write", "sync", "last-sleep")
-    },
-    **{
-        f"crash-after-{place}": f"--plugin designs-A --set design=batch --set crash={place} {OUTAGE}=designs-B"
-        for place in ("timeout", "backoff")
-    },
-}
-FAULT_RUNS = {
-    # This seed injects each kind of failure.
-    "service": "--plugin designs-A --set design=steps --time-limit 12 --rate 30 --nemesis service --seed 2",
-    "restore": "--plugin flood --time-limit 12 --nemesis restore",
-    # The last values arrive after the first final reads.
-    "late-values": "--plugin designs-A --latency 12000 --liveness",
-}
-# Runs whose messages or verdict depend on the run model.
-MODEL_RUNS = {
-    "clocks": "-w unique-ids --plugin clocks",
-    # With this seed, no node is up to serve one type of request.
-    "outage": "--plugin flood --time-limit 2 --nemesis kill --nemesis-interval 5 --seed 5",
-}
-JOBS = "-w echo --plugin jobs-A --rate 3 --time-limit 8"
-# Runs with protected jobs whose journals differ under swap model 5.
-# With these seeds, a kill shows whether the writes of an event were one batch.
-JOB_RUNS = {
-    "kills": f"{JOBS} --nemesis kill,swap=jobs-B",
-    "outage": f"{JOBS} {OUTAGE}=jobs-B,kill --seed 4",
-    "long": f"{JOBS} --set design=long --time-limit 30 --nemesis-interval 8 --nemesis kill,swap=jobs-B --seed 2",
-    "crash-in-job": f"{JOBS} --set crash=job --nemesis kill,swap=jobs-B",
-    "long-poll": f"{JOBS} --set design=follower --set crash=request {CALM}=jobs-B",
-    "memory": f"{JOBS} --set design=hungry --max-memory 16MiB {CALM}=jobs-B",
-}
-# Runs whose journals differ under swap model 6. With this seed, a swap has to wait for a whole slow job.
-BOUNDED_RUNS = {
-    design: f"{JOBS} --set design={design} --time-limit 30 --rate 1 --nemesis-interval 8 {CALM}=jobs-B --seed 4"
-    for design in ("dependent", "slow")
-}
-FAILURES = "-w unique-ids --plugin failures"
-# Runs whose messages or verdict differ under run model 2.
-FAILURE_RUNS = {
-    # With this seed, most additions succeed, so only the probe casts doubt on the run.
-    "refusal": "-w g-counter --plugin failures --node-count 1 --rate 2 --set design=refuses --seed 5",
-    "certain-violation": f"{FAILURES} --set design=repeats --liveness",
-    "early-crash": f"{FAILURES} --set design=fragile",
-}
-# For each run of the shell: its flags, its commands and its exit status.
-SHELL_RUNS = {
-    "upgrade": (
-        "-w broadcast --plugin designs-A",
-        (
-            "call n1 broadcast message=1000; load 5; cut n3; wait 1s; swap designs-B n1 n2; heal; wait 1s; "
-            "pause n2; wait 2s; swap designs-C; wait 1s; call n3 read"
-        ),
-        0,
-    ),
-    # One job of `jobs-C` crashes while the other is open, and `jobs-D` corrects it.
-    "correction": (
-        "-w echo --plugin jobs-A --set design=uneven --set crash=job",
-        "load 1; swap jobs-C n1; wait 2s; swap jobs-D n1; wait 10s; call n1 echo echo=a",
-        1,
-    ),
-}
-OVERLAPS = "-w broadcast --plugin flood --node-count 3 --nemesis partition,kill,slow,slow-disk --strategies=rounds,restarts"
-SLOW_NETWORK = "--time-limit 8 --rate 10 --latency 800 --latency-dist exponential"
-# Runs whose verdict does not follow from `valid?`, with their exit statuses.
-VERDICTS = {
-    "unproven": (f"{DESIGN_TEST} --plugin designs-A --set design=steps {SLOW_NETWORK}", 0),
-    "missed": (f"{FLOOD} --time-limit 1 --rate 10 --target msgs-per-op=0.1", 1),
-}
+SHORT = "--node-count 3 --time-limit 2 --rate 10 --seed 1"
+FAULTS = "--nemesis partition,give-up,skew,swap=flood --max-skew 100ms --nemesis-interval 0.3"
+# The runs of the store. `host why` explains the last one.
+TESTS = [
+    f"{FLOOD} {SHORT} {FAULTS} --liveness --max-memory 64MiB --transient-delays=latency",
+    f"-w echo --program threads.wasm {SHORT}",
+    f"{FLOOD} {SHORT} --nemesis wipe --nemesis-interval 1 --strict",
+]
+# `designs-A` lacks a field of `designs-C`, so the nodes refuse it until `reset`. `designs-B` crashes.
+SHELL = "-w broadcast --plugin designs-C --set crash=request --seed 1 --latency 20"
+SHELL_COMMANDS = "call n1 read; swap designs-A; wait 1s; reset; wait 1s; swap designs-B; call n1 broadcast message=1"
+# The plugin is not serializable, so this run has an anomaly and the directory `elle`.
+ELLE = (
+    "-w txn-rw-register --consistency-models serializable --node-count 3 --concurrency 2n --key-count 2 "
+    "--time-limit 2 --rate 80 --latency 200 --nemesis partition --nemesis-interval 0.5"
+)
 # The languages whose projects have a copy of the SDK, and the file of their broadcast example, which has a start hook.
 PROJECTS = {
     "c": "plugin.c",
@@ -154,37 +57,6 @@ MIGRATING = {
     "plugin.go": "plugins/lang/broadcast-go/plugin.go",
     "plugin.js": "plugins/lang/broadcast-js/plugin.js",
 }
-# Every release replays the same programs.
-SOURCES = Path(__file__).resolve().parent / "725df5b/programs"
-PROGRAMS = {"go": "relay.go", "rust": "relay.rs", "python": "relay.py", "js": "relay.js", "threads": "threads.wasm"}
-PROGRAM_TEST = (
-    f"-w unique-ids {SHORT} --concurrency 6n --latency 10 --latency-dist exponential "
-    "--nemesis partition,kill,skew --nemesis-interval 0.5 --seed 1"
-)
-SERVER = Path(__file__).resolve().parent / "4795894/server"
-CLIENT_TABLE = """\
-[server]
-package = "."
-args = ["{index}", "{nodes...:{node}:8080}"]
-env = { JOIN = "{first}:8080" }
-first.env = { JOIN = "" }
-flags = "--node-count 3 --rate 10 --time-limit 2"
-
-[server.client]
-protocol = "http"
-port = 8080
-write = 'POST /json {"Op": "set", "ID": "{id}", "Key": "{key:base64}", "Value": "{value}"}'
-write_ok = '200 {"Status": "ok"}'
-read = 'POST /json {"Op": "get", "Key": "{key:base64}"}'
-read_ok = '200 {"Value": {value}, "Status": "ok"}'
-missing = '200 {"Status": "missing"}'
-refused = '200 {"Status": "ref*"}'
-cas = 'POST /json {"Op": "cas", "ID": "{id}", "Key": "{key:base64}", "From": "{from}", "Value": "{to}"}'
-cas_ok = '200 {"Value": "{from}"}'
-cas_failed = '200 {"Status": "mismatch"}'
-"""
-# The invariant is violated so rarely that a continuation can be the first run to do so.
-DEEP_HUNT = "hunt -w broadcast --plugin flood --node-count 3 --invariant nodes.map(n,n.state.values)!=[19,12,16]"
 MAX_FILE_BYTES = 400_000
 INIT = {"type": "init", "node_id": "n1", "node_ids": ["n1"]}
 READ = {"type": "read"}
@@ -202,6 +74,8 @@ DISKS = {
     "txn-list-append": ([{"type": "txn", "txn": [["append", 1, 7]]}], {"type": "txn", "txn": [["r", 1, None]]}),
     "txn-rw-register": ([{"type": "txn", "txn": [["w", 1, 7]]}], {"type": "txn", "txn": [["r", 1, None]]}),
 }
+# The keys and values of a bucket. The last key is too long for a subject, so the node stores its hash.
+ENTRIES = [(1, 7), ("a.b *>é", {"list": [1.5, None, "x"]}), ([1, "k"], "text"), ("k" * 5000, True)]
 
 
 def host(arguments: str, status: int | None = 0, stdin: str = "") -> str:
@@ -219,8 +93,23 @@ def save_compressed(source: Path, name: str) -> None:
     target.write_bytes(gzip.compress(source.read_bytes(), mtime=0))
 
 
+def save_tree(source: Path, name: str) -> None:
+    for file in filter(Path.is_file, source.rglob("*")):
+        save_compressed(file, f"{name}/{file.relative_to(source)}")
+
+
 def save_run(name: str) -> None:
-    shutil.copytree("store/latest", OUTPUT / "runs" / name, ignore=shutil.ignore_patterns("*.svg", "*.html"))
+    run = Path("store/latest").resolve()
+    for page in run.glob("*.svg"):
+        page.unlink()
+    save_tree(run, f"runs/{name}")
+
+
+def save_archive(directory: str, name: str) -> None:
+    """Keeps links and empty directories too."""
+    anonymous = ["--sort=name", "--mtime=@0", "--owner=0", "--group=0", "--numeric-owner"]
+    subprocess.run(["tar", *anonymous, "-cf", "archive.tar", directory], check=True)
+    save_compressed(Path("archive.tar"), f"{name}.tar")
 
 
 def source(path: str) -> str:
@@ -239,9 +128,7 @@ def record_projects() -> None:
     for language, file in PROJECTS.items():
         host(f"new released --lang {language}")
         Path("released", file).write_text(source(f"plugins/lang/broadcast-{language}/{file}"))
-        anonymous = ["--sort=name", "--mtime=@0", "--owner=0", "--group=0", "--numeric-owner"]
-        subprocess.run(["tar", *anonymous, "-cf", "project.tar", "released"], check=True)
-        save_compressed(Path("project.tar"), f"projects/{language}.tar")
+        save_archive("released", f"projects/{language}")
         shutil.rmtree("released")
 
 
@@ -263,134 +150,56 @@ def split_versions(name: str, letters: str) -> None:
 def record_plugins() -> None:
     """Builds the plugins in a new project, without local paths in their panic messages."""
     host("new flood")
-    sources = {"flood": source(MIGRATING["lib.rs"]), "designs": DESIGNS.read_text()}
-    sources |= {name: DESIGNS.with_name(f"{name}.rs").read_text() for name in ("clocks", "failures", "jobs")}
-    sources |= {name: source(f"host/tests/plugins/{name}/src/lib.rs") for name in ("operated", "unstable")}
+    sources = {"flood": source(MIGRATING["lib.rs"]), "unstable": source("host/tests/plugins/unstable/src/lib.rs")}
+    sources |= {name: (SOURCES / f"{name}.rs").read_text() for name in ("designs", "keeper", "capture")}
     registries = Path(os.environ.get("CARGO_HOME", Path.home() / ".cargo")).glob("registry/src/*")
     os.environ["RUSTFLAGS"] = " ".join(f"--remap-path-prefix={path}=" for path in [Path.home(), *registries])
     Path("plugins").mkdir()
     for name, text in sources.items():
         build_plugin(name, text)
-    split_versions("unstable", "ABD")
-    split_versions("designs", "ABC")
-    split_versions("jobs", "ABCD")
-    for plugin in Path("plugins").iterdir():
-        # Only the shell runs these two, and it stores its own copies.
-        if plugin.stem not in ("jobs-C", "jobs-D"):
-            save_compressed(plugin, str(plugin))
-    build_plugin("capture", DESIGNS.with_name("capture.rs").read_text())
-    shutil.copy(UNLISTED, OUTPUT / "plugins")
-    Path("plugins", UNLISTED.stem).write_bytes(gzip.decompress(UNLISTED.read_bytes()))
+    for name, letters in (("unstable", "A"), ("designs", "ABC"), ("keeper", "AB")):
+        split_versions(name, letters)
+    for name in ("flood", "unstable-A", "designs-A", "designs-B", "keeper-A"):
+        save_compressed(Path(f"plugins/{name}.wasm"), f"plugins/{name}.wasm")
     shutil.rmtree("flood")
     del os.environ["RUSTFLAGS"]
 
 
+def record_store() -> None:
+    """Archives a whole store, with its links and the builds that its runs have tested."""
+    Path("threads.wasm").write_bytes(gzip.decompress((FIXTURES / "725df5b/programs/threads.wasm.gz").read_bytes()))
+    for flags in TESTS:
+        host(f"test --no-report {flags}", status=None)
+    host("why store/latest --branches 4")
+    for page in [*Path("store").rglob("*.svg"), *Path("store").rglob("report.html")]:
+        page.unlink()
+    record_shell_history()
+    save_archive("store", "store")
+
+
+def record_shell_history() -> None:
+    """Types a command in a shell on a terminal, because no other shell writes `.shell-history`."""
+    keyboard, terminal = os.openpty()
+    command = [HOST, "shell", "--no-report", "-w", "broadcast", "--plugin", "flood", "--store", "typed"]
+    history = Path("typed/.shell-history")
+    with subprocess.Popen(command, stdin=terminal, stdout=terminal, stderr=terminal) as shell:
+        while not (history.exists() and "call n1 read" in history.read_text()):
+            time.sleep(2)
+            os.read(keyboard, 1 << 16)
+            os.write(keyboard, b"call n1 read\r")
+        shell.kill()
+    shutil.copy(history, "store")
+
+
 def record_runs() -> None:
-    for name, flags in STORES.items():
-        host(f"test {FLOOD} {flags} --no-report", status=int(name == "invalid"))
-        save_run(name)
+    host(f"shell --no-report {SHELL}", status=1, stdin=SHELL_COMMANDS.replace("; ", "\n"))
+    save_run("shell")
+    shutil.copy(PLUGINS / "txn-rw-register.wasm", "plugins")
+    host(f"test --no-report --plugin txn-rw-register --seed 1 {ELLE}", status=1)
+    Path("store/latest/plugin.wasm").unlink()
+    save_run("elle")
     host(f"hunt {FLOOD} --nemesis wipe --runs 8 --corpus corpus", status=1)
     shutil.copytree("corpus", OUTPUT / "corpus")
-    for shard in ("1/2", "2/2"):
-        host(f"hunt {FLOOD} --nemesis wipe --runs 8 --shard {shard} --corpus shard", status=1)
-        shutil.copytree("shard", OUTPUT / "shards", dirs_exist_ok=True)
-        shutil.rmtree("shard")
-
-
-def record_continuations() -> None:
-    """Records the corpus of a hunt whose finding is a continuation, and that run before shrinking."""
-    for seed in range(21_000, 100_000, 1000):
-        # Continuations begin after 128 runs.
-        hunt = f"{DEEP_HUNT} --seed {seed} --runs 512 --no-report"
-        if replay := re.search(r"replay: host (.* --branch .*)", host(f"{hunt} --first", status=None)):
-            host(replay[1], status=1)
-            save_run("continued")
-            host(f"{hunt} --corpus continuations", status=1)
-            shutil.copytree("continuations", OUTPUT / "continuations")
-            return
-    sys.exit("no finding was a continuation: adjust the invariant in DEEP_HUNT")
-
-
-def record_server() -> None:
-    for directory in (Path("server"), OUTPUT / "server"):
-        shutil.copytree(SERVER, directory)
-    # This seed injects every fault in the table, and a server recovers its count after a crash.
-    host("test --no-report --program server/host.toml --seed 7")
-    save_run("server")
-    (OUTPUT / "go-version.txt").write_text(host("toolchains go").split()[-1] + "\n")
-
-
-def record_client_table() -> None:
-    shutil.copytree(CHECKOUT / "host/tests/programs/store", "kv", ignore=shutil.ignore_patterns("rpc"))
-    Path("kv/host.toml").write_text(CLIENT_TABLE)
-    shutil.copytree("kv", OUTPUT / "kv")
-    test = "test --no-report --program kv/host.toml --seed 1"
-    host(test)
-    save_run("client-table")
-    host(f"{test} --consistency-models durable-writes --env DESIGN=loses-writes --rate 20", status=1)
-    save_run("durable-writes")
-
-
-def record_schedule(name: str, flags: str, status: int = 0) -> Path:
-    host(f"test --no-report {flags}", status)
-    directory = OUTPUT / "schedules" / name
-    directory.mkdir(parents=True)
-    for file in ("schedule.json", "history.jsonl"):
-        shutil.copy(f"store/latest/{file}", directory)
-    return directory
-
-
-def record_schedules() -> None:
-    for name, flags in SCHEDULES.items():
-        record_schedule(name, flags)
-    for name, (flags, status) in SWAPS.items():
-        shutil.copy("store/latest/results.json", record_schedule(name, flags, status))
-    for directory in (Path("programs"), OUTPUT / "programs"):
-        shutil.copytree(SOURCES, directory)
-        shutil.copy(DESIGNS.with_name("hashes.py"), directory)
-    Path("programs/threads.wasm").write_bytes(gzip.decompress((SOURCES / "threads.wasm.gz").read_bytes()))
-    for name, file in PROGRAMS.items():
-        record_schedule(name, f"{PROGRAM_TEST} --program programs/{file} -- label")
-    record_schedule("hashes", f"-w unique-ids {SHORT} --seed 1 --program programs/hashes.py")
-
-
-def record_journals(directory: str, runs: dict[str, str]) -> None:
-    for name, flags in runs.items():
-        host(f"test --no-report {DESIGN_TEST} {flags}", status=None)
-        for file in ("schedule.json", "history.jsonl", "journal.jsonl", "results.json"):
-            save_compressed(Path("store/latest", file), f"{directory}/{name}/{file}")
-
-
-def record_shell_runs() -> None:
-    for name, (flags, commands, status) in SHELL_RUNS.items():
-        host(f"shell --no-report --seed 1 --latency 20 {flags}", status, commands.replace("; ", "\n"))
-        run = Path("store/latest").resolve()
-        for file in run.rglob("*"):
-            if file.is_file() and file.suffix not in (".svg", ".html"):
-                save_compressed(file, f"shell-runs/{name}/{file.relative_to(run)}")
-
-
-def record_overlaps() -> None:
-    """Records the first seed whose run the strategy changes."""
-
-    def history(flags: str) -> str:
-        host(f"test --no-report {flags}")
-        return Path("store/latest/history.jsonl").read_text()
-
-    for seed in range(1, 100):
-        flags = f"--seed {seed} {OVERLAPS}"
-        if history(flags) != history(f"{flags},overlaps"):
-            record_schedule("overlaps", f"{flags},overlaps")
-            return
-    sys.exit("no run combined faults: adjust OVERLAPS")
-
-
-def record_verdicts() -> None:
-    for verdict, (flags, status) in VERDICTS.items():
-        host(f"test --no-report {flags}", status)
-        if json.loads(Path("store/latest/results.json").read_text())["verdict"] != verdict:
-            sys.exit(f"the run is not {verdict}: adjust VERDICTS")
-        save_run(verdict)
 
 
 def record_rejection() -> None:
@@ -403,8 +212,71 @@ def record_rejection() -> None:
         swap(node, "designs-B")
         call(node, 1, {"type": "broadcast", "message": 7})
         node.communicate()
-    for file in filter(Path.is_file, Path("rejected").rglob("*")):
-        save_compressed(file, str(file))
+    save_tree(Path("rejected"), "rejected")
+
+
+def fail_audit() -> bool:
+    """Tries to send a note during the rehearsal of a swap, so that only the audit can find its loss."""
+    shutil.rmtree("audited", ignore_errors=True)
+    shutil.copy("plugins/keeper-A.wasm", "live.wasm")
+    command = [HOST, "--plugin", "live.wasm", "--data", "audited", "--event-timeout", "1m"]
+    pipe = subprocess.PIPE
+    with subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=pipe, text=True) as node:
+        call(node, 0, INIT)
+        call(node, 1, {"type": "put", "place": "disk", "key": "k", "value": 7})
+        call(node, 2, {"type": "grow", "count": 200_000})
+        shutil.copy("plugins/keeper-B.wasm", "live.wasm")
+        node.send_signal(signal.SIGHUP)
+        while not any(file.read_text() for file in Path(f"/proc/{node.pid}/task").glob("*/children")):
+            time.sleep(0.001)
+        is_early = call(node, 3, {"type": "note", "value": 77})["value"] == "A"
+        has_failed = is_early and "failed its audit" in next(
+            line for line in node.stderr if "its audit" in line or "hot swap failed" in line
+        )
+        node.communicate()
+    return has_failed
+
+
+def record_audit() -> None:
+    """Records a data directory with a declared disk format, and the state that a failed audit has kept."""
+    if not any(fail_audit() for _ in range(20)):
+        sys.exit("no swap has failed its audit: enlarge the state in fail_audit")
+    save_tree(Path("audited"), "audited")
+
+
+def record_buckets() -> None:
+    """Archives the directory of a NATS server on which a node has used each service, and the node's data."""
+    with socket.create_server(("127.0.0.1", 0)) as probe:
+        port = probe.getsockname()[1]
+    address = ["--addr", "127.0.0.1", "--port", str(port)]
+    command = ["nats-server", "--jetstream", "--store_dir", "cluster/nats", *address]
+    url = f"nats://127.0.0.1:{port}"
+    serve = f"serve --nats {url} --node n1 --nodes n1 --plugin plugins/keeper-A.wasm --data cluster/data"
+
+    def ask(body: dict) -> object:
+        return json.loads(host(f"call --nats {url} --timeout 1m n1 {shlex.quote(json.dumps(body))}"))["value"]
+
+    with running(command, "Server is ready"), running([HOST, *serve.split()], "serving"):
+        places = ("lin-kv", "seq-kv", "lww-kv", "disk")
+        entries = [{"place": place, "key": key, "value": value} for place in places for key, value in ENTRIES][:-1]
+        for entry in entries:
+            ask({"type": "put", **entry, "value": "replaced"})
+            ask({"type": "put", **entry})
+        Path("cluster/written.json").write_text(json.dumps({"entries": entries, "timestamp": ask({"type": "timestamp"})}))
+    save_archive("cluster", "cluster")
+
+
+@contextmanager
+def running(command: list, ready: str) -> Iterator[None]:
+    """Runs a server from the moment when it logs `ready`, and stops it in good order."""
+    with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as server:
+        try:
+            if not any(ready in line for line in server.stderr):
+                sys.exit(f"{command} did not start")
+            yield
+        finally:
+            server.terminate()
+            server.communicate()
 
 
 def record_states() -> None:
@@ -414,7 +286,7 @@ def record_states() -> None:
         directory = OUTPUT / "states" / language
         directory.mkdir(parents=True)
         for parent in (Path("released"), directory):
-            shutil.copy(DESIGNS.with_name(name), parent / PROJECTS[language])
+            shutil.copy(SOURCES / name, parent / PROJECTS[language])
         host("build --draft released")
         shutil.move("released/plugins/released.wasm", "state.wasm")
         shutil.rmtree("released")
@@ -508,21 +380,11 @@ if __name__ == "__main__":
         os.chdir(scratch)
         (OUTPUT / "flags.txt").write_text("\n".join(flag_lines("")) + "\n")
         record_plugins()
+        record_store()
         record_runs()
-        record_continuations()
-        record_schedules()
-        record_journals("swap-runs", SWAP_RUNS)
-        record_journals("fault-runs", FAULT_RUNS)
-        record_journals("model-runs", MODEL_RUNS)
-        record_journals("job-runs", JOB_RUNS)
-        record_journals("bounded-runs", BOUNDED_RUNS)
-        record_journals("failure-runs", FAILURE_RUNS)
-        record_shell_runs()
-        record_overlaps()
-        record_verdicts()
         record_rejection()
-        record_server()
-        record_client_table()
+        record_audit()
+        record_buckets()
         record_sources()
         record_projects()
         record_states()

@@ -1,67 +1,42 @@
-//! Schedules of rounds, operator actions, upgrades and threads replay to the history that the release recorded.
+//! The schedules of earlier releases run under today's rules, and keep their verdicts.
 
 use super::fixtures::Fixtures;
 
-/// Replays a recorded schedule and returns its history.
-pub fn replay(fixtures: &Fixtures, name: &str) -> String {
-    fixtures.run(&format!("test --no-report --schedule schedules/{name}/schedule.json"), 0);
-    fixtures.read("store/latest/history.jsonl")
-}
-
-pub fn assert_replays(name: &str) {
-    assert_replays_since("725df5b", name);
-}
-
-pub fn assert_replays_since(release: &str, name: &str) {
-    for fixtures in Fixtures::since(release) {
-        let (current, released) =
-            (replay(&fixtures, name), fixtures.read(&format!("schedules/{name}/history.jsonl")));
-        for (current, released) in current.lines().zip(released.lines()) {
-            assert_eq!(current, released, "the history of {name} differs");
+#[test]
+fn each_kind_of_entry_and_flag_keeps_its_verdict() {
+    for (directory, is_valid) in [("schedules/valid", true), ("schedules/invalid", false)] {
+        for fixtures in Fixtures::with(directory) {
+            for schedule in fixtures.list(directory) {
+                assert_eq!(fixtures.replay(&schedule), is_valid, "{schedule}");
+            }
         }
-        assert_eq!(current.len(), released.len(), "the history of {name} has another length");
     }
 }
 
 #[test]
-fn rounds_replay() {
-    assert_replays("rounds");
-}
-
-#[test]
-fn overlapping_faults_replay() {
-    assert_replays_since("c4e64b01", "overlaps");
-}
-
-#[test]
-fn operator_actions_replay() {
-    assert_replays("actions");
-}
-
-#[test]
-fn upgrades_over_ordered_links_replay() {
-    assert_replays("upgrades");
-}
-
-#[test]
-fn the_threads_of_a_compiled_program_replay() {
-    assert_replays("threads");
-}
-
-#[test]
-fn another_seed_interleaves_the_threads_differently() {
-    for fixtures in Fixtures::since("725df5b") {
-        let file = "schedules/threads/schedule.json";
-        let mut schedule = fixtures.json(file);
-        schedule["seed"] = 2.into();
-        std::fs::write(fixtures.path(file), schedule.to_string()).unwrap();
-        assert_ne!(replay(&fixtures, "threads"), fixtures.read("schedules/threads/history.jsonl"));
+fn the_schedule_of_a_stored_run_keeps_its_verdict() {
+    for (release, runs) in [
+        ("6000b72", &["valid", "invalid", "compressed"][..]),
+        ("4795894", &["continued"]),
+        ("c4e64b01", &["unproven", "missed"]),
+    ] {
+        let fixtures = Fixtures::of(release);
+        for run in runs {
+            let stored = fixtures.json(&format!("runs/{run}/results.json"));
+            assert_eq!(fixtures.replay(&format!("runs/{run}")), stored["valid?"], "{run}");
+        }
     }
 }
 
+/// The release refused this run's swaps, which today's rules complete.
 #[test]
-fn the_process_model_of_a_schedule_decides_its_history() {
-    let fixtures = Fixtures::of("4795894");
-    fixtures.replace("schedules/threads/schedule.json", "--process-model 2", "--process-model 1");
-    assert_ne!(replay(&fixtures, "threads"), fixtures.read("schedules/threads/history.jsonl"));
+fn a_replay_that_other_rules_have_changed_says_so() {
+    let fixtures = Fixtures::of("c4e64b01");
+    let (valid, warning) = fixtures.judge("test --no-report --schedule differing");
+    assert_eq!((valid, &fixtures.json("differing/results.json")["valid?"]), (true.into(), &"unknown".into()));
+    assert!(
+        warning.contains("an earlier release with the same code") && warning.contains("rules"),
+        "{warning}"
+    );
+    assert!(!fixtures.read("store/latest/schedule.json").contains("-model"));
 }

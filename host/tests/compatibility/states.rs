@@ -2,7 +2,6 @@
 
 use std::fs;
 use std::path::Path;
-use std::process::Command;
 
 use glomers_campaign::trial::load;
 use glomers_runtime::guest::Plugin;
@@ -12,9 +11,6 @@ use glomers_test_support::tools::with_language;
 use serde_json::json;
 
 use super::fixtures::Fixtures;
-
-/// The first release that saves and loads format 2.
-const FORMAT_2: &str = "5d1e39ad";
 
 fn load_plugin(file: &Path) -> Plugin {
     load::plugin(file, &fs::read(file).unwrap(), 1).unwrap()
@@ -47,14 +43,15 @@ fn assert_loads_state(fixtures: &Fixtures, directory: &str, current: &Plugin) {
 
 fn assert_loads(language: &str, source: &str) {
     with_language(language, |_| {
-        for fixtures in Fixtures::since("ac518f71") {
+        for fixtures in Fixtures::with("states") {
             let text = fixtures.read(&format!("states/{language}/{source}"));
             fixtures.run(&format!("new current --lang {language}"), 0);
             fs::write(fixtures.path("current").join(source), text).unwrap();
             fixtures.run("build --draft current", 0);
             let current = load_plugin(&glomers_toolchains::component_of(&fixtures.path("current")).unwrap());
             assert_loads_state(&fixtures, &format!("states/{language}"), &current);
-            if !fixtures.is_before(FORMAT_2) {
+            // Format 1 has no extended state.
+            if fixtures.path(&format!("states/{language}/extended")).exists() {
                 assert_loads_state(&fixtures, &format!("states/{language}/extended"), &current);
             }
         }
@@ -73,26 +70,23 @@ fn a_python_state_loads_whole() {
     assert_loads("python", "plugin.py");
 }
 
-/// The released SDK takes the state back, or refuses it while the node keeps running with all data.
+/// The released SDK takes the state back with all data.
 fn assert_returns(language: &str, source: &str, text: &str) {
     with_language(language, |_| {
-        for fixtures in Fixtures::since("ac518f71") {
-            let archive = format!("projects/{language}.tar");
-            let tar = Command::new("tar").args(["-xmf", &archive]).current_dir(fixtures.path("")).status();
-            assert!(tar.unwrap().success());
+        for fixtures in Fixtures::with("projects") {
+            fixtures.extract(&format!("projects/{language}.tar"));
             fixtures.run(&format!("new current --lang {language}"), 0);
             let [released, current] = ["released", "current"].map(|project| {
                 fs::write(fixtures.path(project).join(source), text).unwrap();
                 fixtures.run(&format!("build --draft {project}"), 0);
                 load_plugin(&glomers_toolchains::component_of(&fixtures.path(project)).unwrap())
             });
-            for (request, must_return) in [("fill", true), ("mix", !fixtures.is_before(FORMAT_2))] {
+            for request in ["fill", "mix"] {
                 let mut node: Driver = Driver::started(&released, &[]);
                 node.try_swap(&current, false).unwrap();
                 assert_eq!(node.ask(request)["type"], "ok");
                 let shown = node.ask("show")["text"].clone();
-                let outcome = node.try_swap(&released, false);
-                assert_eq!(outcome.is_ok(), must_return, "{outcome:?}");
+                node.try_swap(&released, false).unwrap();
                 assert_eq!(node.ask("show")["text"], shown);
             }
         }
@@ -101,12 +95,12 @@ fn assert_returns(language: &str, source: &str, text: &str) {
 
 #[test]
 #[ignore = "suite: js"]
-fn a_javascript_state_returns_to_the_released_sdk_or_stays() {
+fn a_javascript_state_returns_to_the_released_sdk() {
     assert_returns("js", "plugin.js", include_str!("../languages/declared_state/plugin.js"));
 }
 
 #[test]
 #[ignore = "suite: python"]
-fn a_python_state_returns_to_the_released_sdk_or_stays() {
+fn a_python_state_returns_to_the_released_sdk() {
     assert_returns("python", "plugin.py", include_str!("../languages/declared_state/plugin.py"));
 }
