@@ -1,5 +1,4 @@
-//! Released plugins that lose nothing swap under today's defaults while a peer is down. Stored schedules cannot show that, because
-//! they pin their swap model.
+//! Released plugins that lose nothing swap under today's defaults while a peer is down. A data directory can hold such a plugin.
 
 use std::fs;
 
@@ -47,26 +46,24 @@ pub fn assert_registered_once(fixtures: &Fixtures) {
     }
 }
 
-/// Calls `check` with `sources/designs.rs`, as built on each SDK.
+/// Calls `check` with the fixtures of a release whose SDK has only `migrate`, and of one that has `handover`.
+fn for_each_release(check: impl Fn(&Fixtures)) {
+    ["c4e64b01", "e0fd5571"].into_iter().for_each(|release| check(&Fixtures::of(release)));
+}
+
+/// Calls `check` with `sources/designs.rs`, as built on each of those SDKs.
 fn for_each_build(check: impl Fn(&Fixtures, &str)) {
-    for fixtures in Fixtures::since("c4e64b01") {
-        check(&fixtures, "designs-A");
-        check(&fixtures, "designs-unlisted");
-    }
+    for_each_release(|fixtures| check(fixtures, "designs-A"));
 }
 
 #[test]
-fn the_flooding_plugin_of_each_release_swaps() {
-    for fixtures in Fixtures::all() {
-        assert_swaps_in_outage(&fixtures, "flood", "flood", "");
-    }
+fn a_flooding_plugin_swaps() {
+    for_each_release(|fixtures| assert_swaps_in_outage(fixtures, "flood", "flood", ""));
 }
 
 #[test]
 fn a_gossip_loop_swaps() {
-    for fixtures in Fixtures::since("a4b294de") {
-        assert_swaps_in_outage(&fixtures, "unstable-A", "unstable-A", "");
-    }
+    for_each_release(|fixtures| assert_swaps_in_outage(fixtures, "unstable-A", "unstable-A", ""));
 }
 
 #[test]

@@ -7,8 +7,7 @@ use std::time::Duration;
 
 use glomers_runtime::guest::{Limits, Plugin};
 use glomers_runtime::node::{
-    CopyMethod, FailedRestart, SwapModel, Timeouts, check_swap_invariants, new_node, require_restartable,
-    try_restart,
+    FailedRestart, Node, Timeouts, check_swap_invariants, require_restartable, try_restart,
 };
 use glomers_test_support::driver::Driver;
 use glomers_toolchains::Language;
@@ -27,24 +26,22 @@ const KEYS: u64 = 5;
 struct Store<'a> {
     plugins: &'a [Plugin],
     settings: Vec<(String, String)>,
-    model: SwapModel,
     driver: Driver,
     acknowledged: BTreeMap<u64, Option<u64>>,
 }
 
 impl<'a> Store<'a> {
-    fn new(plugins: &'a [Plugin], model: SwapModel, settings: &[(&str, &str)]) -> Self {
+    fn new(plugins: &'a [Plugin], settings: &[(&str, &str)]) -> Self {
         let settings = settings.iter().map(|&(key, value)| (key.to_owned(), value.to_owned())).collect();
         let driver = Driver::new(&plugins[0], Timeouts::default(), &[]);
-        let mut store = Store { plugins, settings, model, driver, acknowledged: BTreeMap::new() };
+        let mut store = Store { plugins, settings, driver, acknowledged: BTreeMap::new() };
         store.restart(&plugins[0]).unwrap();
         store
     }
 
     fn restart(&mut self, plugin: &Plugin) -> Result<(), String> {
         let timeouts = Timeouts { cluster_wait: Duration::ZERO, ..Timeouts::default() };
-        let (settings, rules) = (self.settings.clone(), (self.model, CopyMethod::Replay));
-        let node = new_node(plugin, Default::default(), Limits::default(), timeouts, settings, rules);
+        let node = Node::new(plugin, Default::default(), Limits::default(), timeouts, self.settings.clone());
         let mut next: Driver = Driver::from_node(node.unwrap());
         next.world().disk = std::mem::take(&mut self.driver.world().disk);
         require_restartable(&mut next.node);
@@ -101,14 +98,25 @@ impl<'a> Store<'a> {
     }
 }
 
+/// Shows that the sequences can find a loss: an operator restarts the node with the previous version.
+fn a_return_without_evidence_loses_writes(plugins: &[Plugin]) {
+    let loses = |change| {
+        let settings = [("design", "records"), ("change", change), ("edit", "none"), ("declares", "no")];
+        let mut store = Store::new(plugins, &settings);
+        store.write(0, Some(2)).swap(1).write(1, Some(3));
+        store.restart(&plugins[0]).is_ok() && !store.is_whole()
+    };
+    assert!(!loses("none") && CHANGES.into_iter().any(loses));
+}
+
 /// Returns whether the node kept every write, and whether it was degraded.
-fn run_sequence(plugins: &[Plugin], model: SwapModel, seed: u64) -> (bool, bool) {
+fn run_sequence(plugins: &[Plugin], seed: u64) -> (bool, bool) {
     let random = &mut ChaCha8Rng::seed_from_u64(seed);
     let change = if seed % 5 < 2 { "none" } else { CHANGES.choose(random).unwrap() };
     let declares = if seed.is_multiple_of(7) { "yes" } else { "no" };
     let (design, edit) = (DESIGNS[seed as usize % 4], *EDITS.choose(random).unwrap());
     let settings = [("design", design), ("change", change), ("edit", edit), ("declares", declares)];
-    let mut store = Store::new(plugins, model, &settings);
+    let mut store = Store::new(plugins, &settings);
     store.write_some(random).swap(1).write_some(random);
     // A second version may crash first, so that the first one begins a new recording.
     let is_chained = random.random_bool(0.25);
@@ -124,7 +132,7 @@ fn run_sequence(plugins: &[Plugin], model: SwapModel, seed: u64) -> (bool, bool)
 
 fn a_declared_format_keeps_an_old_file_away(plugins: &[Plugin], undeclared: &Plugin) {
     let settings = [("design", "on-demand"), ("change", "prefix"), ("declares", "yes")];
-    let mut store = Store::new(plugins, SwapModel::CURRENT, &settings);
+    let mut store = Store::new(plugins, &settings);
     assert_eq!(store.write(0, Some(5)).driver.try_swap(undeclared, false), Ok(()));
     store.swap(1).write(1, Some(6));
     for _ in ["with the new version", "after its rollback"] {
@@ -147,7 +155,7 @@ fn a_trial_start_finds_writes_that_a_version_cannot_read(plugins: &[Plugin]) {
         for (change, value) in [("prefix", Some(9)), ("nesting", Some(9)), ("marker", None)] {
             for (forgets, is_empty) in [("yes", false), ("no", false), ("yes", true), ("no", true)] {
                 let settings = [("design", design), ("change", change), ("forgets", forgets)];
-                let mut store = Store::new(plugins, SwapModel::CURRENT, &settings);
+                let mut store = Store::new(plugins, &settings);
                 // An empty collection does not show at the swap that the plugin stores it.
                 if is_empty {
                     store.swap(1).write(0, Some(5)).write(1, Some(6)).write(1, value);
@@ -167,7 +175,7 @@ fn a_trial_start_finds_writes_that_a_version_cannot_read(plugins: &[Plugin]) {
 
 fn a_trial_start_finds_a_version_that_loads_nothing(plugins: &[Plugin]) {
     let settings = [("design", "records"), ("change", "none"), ("edit", "blind")];
-    let mut store = Store::new(plugins, SwapModel::CURRENT, &settings);
+    let mut store = Store::new(plugins, &settings);
     store.swap(1).write(0, Some(5));
     assert!(matches!(try_restart(&mut store.driver.node), Poll::Ready(Some(FailedRestart::Loss(_)))));
     assert!(!store.survives());
@@ -177,7 +185,7 @@ fn a_change_may_wait_two_seconds_for_its_write(plugins: &[Plugin]) {
     for (edit, passes) in [("batch", true), ("slow-batch", false)] {
         for value in [Some(7), None] {
             let settings = [("design", "records"), ("change", "none"), ("edit", edit)];
-            let mut store = Store::new(plugins, SwapModel::CURRENT, &settings);
+            let mut store = Store::new(plugins, &settings);
             store.write(0, Some(5)).write(1, Some(6)).swap(1);
             let request = store.driver.request(json!({"type": "write", "key": "k1", "value": value}));
             store.driver.pass_ms(12);
@@ -201,7 +209,7 @@ fn a_trial_start_accepts_correct_versions(plugins: &[Plugin]) {
         let change = if seed % 5 == 0 { "none" } else { CHANGES.choose(random).unwrap() };
         let (design, edit) = (DESIGNS[seed as usize % 4], *EDITS.choose(random).unwrap());
         let settings = [("design", design), ("change", change), ("edit", edit)];
-        let mut store = Store::new(plugins, SwapModel::CURRENT, &settings);
+        let mut store = Store::new(plugins, &settings);
         if seed % 3 == 0 {
             store.write_some(random);
         }
@@ -213,7 +221,7 @@ fn a_trial_start_accepts_correct_versions(plugins: &[Plugin]) {
 
 fn a_cache_may_differ_from_a_restart(plugins: &[Plugin]) {
     let settings = [("design", "records"), ("change", "none"), ("edit", "evict")];
-    let mut store = Store::new(plugins, SwapModel::CURRENT, &settings);
+    let mut store = Store::new(plugins, &settings);
     store.write(0, Some(5)).write(1, Some(6)).swap(1).write(2, Some(7));
     assert!(matches!(try_restart(&mut store.driver.node), Poll::Ready(None)));
     store.restart(&plugins[1]).unwrap();
@@ -222,7 +230,7 @@ fn a_cache_may_differ_from_a_restart(plugins: &[Plugin]) {
 
 fn a_conversion_in_init_is_refused(plugins: &[Plugin]) {
     let settings = [("design", "records"), ("change", "conversion"), ("edit", "early"), ("declares", "yes")];
-    let mut store = Store::new(plugins, SwapModel::CURRENT, &settings);
+    let mut store = Store::new(plugins, &settings);
     let refusal = store.write(0, Some(5)).driver.try_swap(&plugins[1], false).unwrap_err();
     assert!(refusal.contains("convert in the start hook") && store.survives(), "{refusal}");
 }
@@ -243,15 +251,12 @@ fn check(language: &Language) {
     a_conversion_in_init_is_refused(&plugins);
     let mut degraded = 0;
     for seed in 0..200 {
-        let (is_whole, is_degraded) = run_sequence(&plugins, SwapModel::CURRENT, seed);
+        let (is_whole, is_degraded) = run_sequence(&plugins, seed);
         assert!(is_whole, "seed {seed}");
         degraded += usize::from(is_degraded);
     }
     println!("{degraded} of 200 nodes were degraded");
-    // Stored schedules keep the rules of swap model 7, which rolls back without evidence.
-    assert!(
-        (0..200).filter(|seed| seed % 7 != 0).any(|seed| !run_sequence(&plugins, SwapModel::Bounded, seed).0)
-    );
+    a_return_without_evidence_loses_writes(&plugins);
 }
 
 crate::each_language!(@test check js #[ignore = "suite: js-workers"]);

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use glomers_runtime::guest::{Limits, Plugin};
-use glomers_runtime::node::{CopyMethod, SwapModel, Timeouts, new_node};
-use glomers_test_support::driver::{Driver, Message, Network, World};
+use glomers_runtime::guest::Plugin;
+use glomers_runtime::node::Timeouts;
+use glomers_test_support::driver::{Driver, Message, Network};
 use glomers_test_support::tools::with_language;
 use serde_json::{Value, json};
 
@@ -22,11 +22,9 @@ impl Network for Peer {
 }
 
 /// Swaps a node while it holds its lease. Returns the time of its last write under that lease.
-fn last_write_ms(plugin: &Plugin, model: SwapModel, clock: &str) -> u64 {
+fn last_write_ms(plugin: &Plugin, clock: &str) -> u64 {
     let timeouts = Timeouts { cluster_wait: Duration::ZERO, ..Timeouts::default() };
-    let rules = (model, CopyMethod::Replay);
-    let node = new_node(plugin, World::default(), Limits::default(), timeouts, Vec::new(), rules);
-    let mut node: Driver<Peer> = Driver::from_node(node.unwrap());
+    let mut node: Driver<Peer> = Driver::new(plugin, timeouts, &[]);
     node.init(&["n1", "n2"]);
     node.ask(clock);
     node.pass_ms(100);
@@ -41,8 +39,7 @@ fn a_lease_ends_on_time_while_a_swap_stops_overlapping_heartbeats() {
     with_language("go", |language| {
         let plugin = load_source("go_clock", language);
         for clock in ["since", "context"] {
-            assert_eq!(last_write_ms(&plugin, SwapModel::CURRENT, clock), 770, "{clock}");
-            assert!(last_write_ms(&plugin, SwapModel::Quiescing, clock) > 800, "{clock}");
+            assert_eq!(last_write_ms(&plugin, clock), 770, "{clock}");
         }
     });
 }

@@ -128,3 +128,13 @@ pub fn assert_known(tested: &[&str]) {
     let known: Vec<_> = LANGUAGES.iter().map(|language| language.name).collect();
     assert_eq!(tested, known);
 }
+
+/// Moves an interface of a component to a package that the host does not know.
+pub fn hide_interface(wasm: &mut [u8], interface: &str) {
+    let positions: Vec<usize> =
+        memchr::memmem::find_iter(wasm, &format!("glomers:node/{interface}")).collect();
+    assert!(!positions.is_empty(), "the plugin does not export `{interface}`");
+    for position in positions {
+        wasm[position..][.."unknown".len()].copy_from_slice(b"unknown");
+    }
+}

@@ -94,18 +94,10 @@ fn a_crash_that_was_rolled_back_is_a_finding_and_replays() {
     );
     assert!(run.file("results.json").contains("this file crashed and was rolled back"));
 
-    let replay = |schedule: String| {
-        let file = run.store.path().join("replayed.json");
-        std::fs::write(&file, schedule).unwrap();
-        test(&format!("--schedule {} --no-report", file.display()))
-    };
-    let schedule = run.file("schedule.json");
-    assert_eq!(replay(schedule.clone()).file("history.jsonl"), run.file("history.jsonl"));
-    // A schedule that was recorded before there were rollbacks names no model.
-    let old = replay(schedule.replace(" --swap-model 8", ""));
-    assert_eq!(old.results()["availability"]["valid?"], false);
-    assert!(!old.file("results.json").contains("rolled back"));
-    assert!(old.file("schedule.json").contains("--swap-model 1"));
+    let file = run.store.path().join("replayed.json");
+    std::fs::write(&file, run.file("schedule.json")).unwrap();
+    let replayed = test(&format!("--schedule {} --no-report", file.display()));
+    assert_eq!(replayed.file("history.jsonl"), run.file("history.jsonl"));
 }
 
 #[test]
@@ -137,11 +129,6 @@ fn a_degraded_node_that_keeps_crashing_ends_the_run_with_only_that_finding() {
     let replayed = test(&format!("--schedule {} --no-report", file.display()));
     assert_eq!(replayed.results()["violations"], results["violations"]);
     assert_eq!(replayed.file("history.jsonl"), run.file("history.jsonl"));
-
-    let old = swap("broadcast", 'A', 'G', &format!("{flags} --swap-model 3"));
-    assert!(old.stdout().contains("degraded") && !old.stdout().contains("kept crashing"), "{}", old.stdout());
-    let operations = |run: &Finished| run.file("history.jsonl").lines().count();
-    assert!(operations(&run) * 2 < operations(&old), "{} of {}", operations(&run), operations(&old));
 }
 
 #[test]

@@ -215,9 +215,6 @@ fn swaps_hit_open_calls_and_all_nodes_at_once_and_go_back() {
     std::fs::write(&schedule, run.file("schedule.json")).expect("it can be written");
     let replay = test_with(&["--schedule", schedule.path().to_str().expect("letters"), "--no-report"]);
     assert_eq!(replay.file("history.jsonl"), run.file("history.jsonl"));
-
-    let released = swaps_in(&test(&format!("{words} --swap-model 2")));
-    assert!(released.len() < swaps.len() && released.iter().all(|swap| swaps.contains(swap)), "{released:?}");
 }
 
 #[test]

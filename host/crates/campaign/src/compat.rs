@@ -76,7 +76,6 @@ impl Subject {
                 plugin: Plugin::clone(plugin),
                 successor: successor.as_deref().cloned(),
                 setup: setup.clone(),
-                swap_model: glomers_runtime::node::SwapModel::CURRENT,
                 optimizer: None,
             }),
             Subject::Program(program) => {

@@ -11,9 +11,9 @@ use glomers_protocol::{Envelope, quote};
 use glomers_runtime::guest::{Assertion, Level, Limits, Origin, Plugin, Trap, TrapCause};
 use glomers_runtime::node::disk::{Disk, DiskLimits};
 use glomers_runtime::node::{
-    CopyMethod, DroppedReply, Environment, Node, OPERATOR, Otherwise, SwapEvent, SwapModel, SwapOptions,
-    Timeouts, check_swap_invariants, final_state_warnings, is_changed_by_inspection, isolate_inspection,
-    new_node, replace_request, set_request_timeout, shell,
+    CopyMethod, DroppedReply, Environment, Node, OPERATOR, Otherwise, SwapEvent, SwapOptions, Timeouts,
+    check_swap_invariants, final_state_warnings, is_changed_by_inspection, isolate_inspection, new_node,
+    replace_request, set_request_timeout, shell,
 };
 use glomers_runtime::sandbox::shortage::Watch;
 use rand::Rng;
@@ -52,13 +52,13 @@ struct NodeLog {
 pub struct Simulated {
     now_ns: u64,
     skew: Option<(Skew, u64)>,
-    /// The monotonic clock, once a skew has affected it. Before run model 4, that clock jumps with the skew.
+    /// The monotonic clock, once a skew has affected it.
     monotonic: Option<Clock>,
     /// The origin of the monotonic clock. It differs between nodes, because libraries use that clock as a
     /// seed.
     origin_ns: u64,
     /// The cluster's wall clock during this event, and whether the node has read it.
-    wall_clock: Option<WallClock>,
+    wall_clock: WallClock,
     has_read_wall_clock: bool,
     random: Stream,
     log_level: Level,
@@ -73,16 +73,16 @@ pub struct Simulated {
 impl Environment for Simulated {
     fn now_ns(&mut self) -> u64 {
         let reading_ns = |clock: Clock| clock.read(self.now_ns).monotonic_ns - Time::UPTIME_NS;
-        self.monotonic.map_or_else(|| self.local_ns(), reading_ns) + self.origin_ns
+        self.monotonic.map_or(self.now_ns, reading_ns) + self.origin_ns
     }
 
     fn wall_clock_ns(&mut self) -> u64 {
         self.has_read_wall_clock = true;
-        let skewed_ns = match self.skew.filter(|_| self.monotonic.is_some()) {
+        let skewed_ns = match self.skew {
             Some((skew, since_ns)) => skew.reading_ns(EPOCH_NS + self.now_ns, EPOCH_NS + since_ns),
-            None => EPOCH_NS + self.local_ns(),
+            None => EPOCH_NS + self.now_ns,
         };
-        skewed_ns + self.wall_clock.map_or(0, |clock| clock.lead_ns)
+        skewed_ns + self.wall_clock.lead_ns
     }
 
     fn random(&mut self) -> u64 {
@@ -146,11 +146,11 @@ pub struct SimulatedCluster<'p> {
     upgrade: Option<&'p Plugin>,
     builds: Builds,
     setup: Setup,
-    swap_model: SwapModel,
-    /// The shared wall clock. It is `None` in the oldest run model, where all nodes read equal times.
-    wall_clock: Option<WallClock>,
+    /// The wall clock that the nodes share.
+    wall_clock: WallClock,
     isolates_inspection: bool,
-    has_monotonic_clocks: bool,
+    /// Whether a shell may swap its builds in, even without a `successor`.
+    is_shell: bool,
     /// The incidents that the event loop has not taken yet, with their nodes.
     swap_incidents: Vec<(usize, SwapIncident)>,
     seed: Seed,
@@ -218,13 +218,8 @@ impl Slot {
 }
 
 impl Simulated {
-    /// Virtual time with the node's clock skew.
-    fn local_ns(&self) -> u64 {
-        self.skew.map_or(self.now_ns, |(skew, since_ns)| skew.reading_ns(self.now_ns, since_ns))
-    }
-
     /// Copies this node's view of the wall clock to the cluster's `shared` one, if the node has read it.
-    fn update(&mut self, shared: &mut Option<WallClock>) {
+    fn update(&mut self, shared: &mut WallClock) {
         if std::mem::take(&mut self.has_read_wall_clock) {
             *shared = self.wall_clock;
         }
@@ -233,20 +228,6 @@ impl Simulated {
     fn has_no_output(&self) -> bool {
         self.said.is_empty() && self.declarations.is_empty() && self.disk.asked.is_empty()
     }
-}
-
-/// Selects the version of the swap rules. It is a free function, because a method would become released API.
-pub fn set_swap_model(cluster: &mut SimulatedCluster<'_>, model: SwapModel) {
-    cluster.swap_model = model;
-}
-
-/// Applies a test's run model, the versioned rules of the simulation. A new cluster uses the oldest model.
-pub fn set_run_model(cluster: &mut SimulatedCluster<'_>, test: &Test) {
-    let model = test.variation.model;
-    let inspects = test.inspection.looks() || !test.liveness.invariants.is_empty() || test.variation.is_shell;
-    cluster.wall_clock = model.has_distinct_clocks().then(WallClock::default);
-    cluster.has_monotonic_clocks = model.has_monotonic_clocks();
-    cluster.isolates_inspection = inspects && model.isolates_inspection();
 }
 
 impl<'p> SimulatedCluster<'p> {
@@ -261,15 +242,21 @@ impl<'p> SimulatedCluster<'p> {
             upgrade: None,
             builds: Builds::default(),
             setup,
-            swap_model: SwapModel::Unverified,
-            wall_clock: None,
+            wall_clock: WallClock::default(),
             isolates_inspection: false,
-            has_monotonic_clocks: false,
+            is_shell: false,
             swap_incidents: Vec::new(),
             seed,
             nodes,
             busy: Vec::new(),
         }
+    }
+
+    /// Prepares the nodes for the inspections of a test, and for the swaps of a shell.
+    pub fn for_test(self, test: &Test) -> Self {
+        let is_shell = test.variation.is_shell;
+        let isolates_inspection = test.inspection.looks() || !test.liveness.invariants.is_empty() || is_shell;
+        SimulatedCluster { isolates_inspection, is_shell, ..self }
     }
 
     /// Sets the plugin that a swap installs.
@@ -305,15 +292,14 @@ impl<'p> SimulatedCluster<'p> {
         let Some(running) = &mut slot.node else { return };
         running.environment().now_ns = now_ns;
         let is_starting = running.id().is_empty();
-        running.environment().wall_clock =
-            self.wall_clock.map(|clock| clock.read_by(node, now_ns, is_starting));
+        running.environment().wall_clock = self.wall_clock.read_by(node, now_ns, is_starting);
         let shortage = Watch::start();
         if let Err(trap) = event(running) {
             slot.death = Some(death(trap));
             slot.trap_cause = running.trap_cause();
         }
         let has_swaps = self.successor.is_some() || slot.uses_builds;
-        let is_checked = has_swaps && self.swap_model == SwapModel::CURRENT && slot.death.is_none();
+        let is_checked = has_swaps && slot.death.is_none();
         let violated = is_checked.then(|| check_swap_invariants(running)).and_then(Result::err);
         running.environment().update(&mut self.wall_clock);
         while let Some(event) = running.take_swap_event() {
@@ -367,9 +353,7 @@ impl<'p> SimulatedCluster<'p> {
 
     /// Reports the first crash of a node's running version, if it has crashed.
     fn report_crash(&mut self, node: usize, incident: fn(Death, Option<TrapCause>) -> SwapIncident) {
-        if self.swap_model.reports_unrecovered_crashes()
-            && let Some((trap, cause)) = self.nodes[node].node.as_ref().and_then(Node::first_crash)
-        {
+        if let Some((trap, cause)) = self.nodes[node].node.as_ref().and_then(Node::first_crash) {
             self.swap_incidents.push((node, incident(death(trap.clone()), cause)));
             self.busy.push(node);
         }
@@ -388,8 +372,8 @@ impl Cluster for SimulatedCluster<'_> {
             now_ns,
             skew: slot.skew,
             monotonic: slot.monotonic,
-            origin_ns: self.wall_clock.map_or(0, |_| node as u64),
-            wall_clock: self.wall_clock.map(|clock| clock.read_by(node, now_ns, true)),
+            origin_ns: node as u64,
+            wall_clock: self.wall_clock.read_by(node, now_ns, true),
             has_read_wall_clock: false,
             random: self.seed.stream(&format!("node/{node}"), slot.starts),
             log_level: self.setup.log_level,
@@ -409,9 +393,9 @@ impl Cluster for SimulatedCluster<'_> {
         slot.trap_cause = None;
         let build = self.builds.get(slot.build);
         let plugin = build.as_ref().or(self.successor.filter(|_| slot.runs_successor)).unwrap_or(first);
-        let needs_recording = self.isolates_inspection && is_changed_by_inspection(plugin);
-        let copy_method =
-            if needs_recording { CopyMethod::Replay } else { self.swap_model.simulated_copy_method() };
+        let may_swap = self.successor.is_some() || self.is_shell;
+        let needs_recording = may_swap || self.isolates_inspection && is_changed_by_inspection(plugin);
+        let copy_method = if needs_recording { CopyMethod::Replay } else { CopyMethod::InProcess };
         let shortage = Watch::start();
         match new_node(
             plugin,
@@ -419,7 +403,7 @@ impl Cluster for SimulatedCluster<'_> {
             self.setup.limits,
             timeouts,
             self.setup.settings.clone(),
-            (self.swap_model, copy_method),
+            copy_method,
         ) {
             Ok(mut running) => {
                 running.environment().update(&mut self.wall_clock);
@@ -455,9 +439,7 @@ impl Cluster for SimulatedCluster<'_> {
             return; // Keep the start time of the current drift.
         }
         slot.skew = skew.map(|skew| (skew, now_ns));
-        if self.has_monotonic_clocks {
-            slot.monotonic.get_or_insert(Clock::new(0)).set_skew(skew, now_ns);
-        }
+        slot.monotonic.get_or_insert(Clock::new(0)).set_skew(skew, now_ns);
         if let Some(running) = &mut slot.node {
             let environment = running.environment();
             (environment.skew, environment.monotonic) = (slot.skew, slot.monotonic);

@@ -7,7 +7,7 @@ use glomers_runtime::guest::Plugin;
 use glomers_test_support::{once, root, scratch};
 use glomers_toolchains::Language;
 
-use crate::support::build_source;
+use crate::support::{build_source, hide_interface};
 
 pub struct Builds {
     pub good: Plugin,
@@ -16,14 +16,14 @@ pub struct Builds {
 }
 
 impl Builds {
-    /// Without `has_handover`, they look like plugins that were built before that interface existed.
+    /// Without `has_handover`, they look like plugins that export only `migrate`.
     pub fn of(language: &Language, has_handover: bool) -> Builds {
         let [good, bad] = ["good", "bad"].map(|edition| {
             let name = format!("crash-sweep-{}-{edition}", language.name);
             let file = once::per_run(&name, || build(language, &name, edition));
             let mut wasm = fs::read(&file).unwrap();
             if !has_handover {
-                hide_handover(&mut wasm);
+                hide_interface(&mut wasm, "handover");
             }
             load::plugin(file.as_ref(), &wasm, 1).unwrap()
         });
@@ -46,14 +46,4 @@ fn build(language: &Language, name: &str, edition: &str) -> String {
     let built = build_source(place.path(), "crash-sweep", language, &source.replace("good", edition));
     fs::copy(built, &kept).unwrap();
     kept.display().to_string()
-}
-
-/// Moves the interface to a package that the host does not know.
-fn hide_handover(wasm: &mut [u8]) {
-    const NAME: &[u8] = b"glomers:node/handover";
-    let positions: Vec<usize> = memchr::memmem::find_iter(wasm, NAME).collect();
-    assert!(!positions.is_empty(), "the SDK does not export `handover`");
-    for position in positions {
-        wasm[position..][..NAME.len()].copy_from_slice(b"unknown:node/handover");
-    }
 }

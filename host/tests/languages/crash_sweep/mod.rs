@@ -7,7 +7,6 @@ mod points;
 mod rig;
 mod scenario;
 
-use glomers_runtime::node::SwapModel;
 use glomers_toolchains::Language;
 
 use self::builds::Builds;
@@ -31,7 +30,7 @@ macro_rules! each_guest {
 each_guest!(
     nothing_is_repeated_and_the_good_file_gets_in,
     the_same_holds_without_handover,
-    the_redelivery_of_model_3_fails_the_sweep,
+    the_sweep_finds_the_damage_of_a_forced_swap,
     only_repeated_crashes_outside_client_requests_silence_a_node
 );
 
@@ -55,7 +54,7 @@ fn sweep(language: &Language, has_handover: bool) {
                     true => without_handover(scenario, expected),
                     false => expected,
                 };
-                let Report { outcome, violations, log } = scenario.run(&builds, SwapModel::CURRENT);
+                let Report { outcome, violations, log, .. } = scenario.run(&builds);
                 // Without `handover`, force needs a replay that leaves out handlers. Go's runtime does not always repeat its other events then.
                 let is_known_limit = language.name == "go"
                     && !has_handover
@@ -71,25 +70,25 @@ fn sweep(language: &Language, has_handover: bool) {
     assert!(failures.is_empty(), "{} scenarios failed:\n{}", failures.len(), failures.concat());
 }
 
-fn the_redelivery_of_model_3_fails_the_sweep(language: &'static Language) {
+fn the_sweep_finds_the_damage_of_a_forced_swap(language: &'static Language) {
     let builds = Builds::of(language, true);
-    let violations = |idiom, point| {
-        let scenario = Scenario { idiom, point, diverges: false, concurrency: 1 };
-        scenario.run(&builds, SwapModel::Draining).violations.join("; ")
-    };
-    assert_eq!(violations("cas", "request"), "");
-    for (idiom, point, expected) in
-        [("flush", "after-write", "effects were repeated"), ("forward", "after-call", "no answer from")]
-    {
-        let violations = violations(idiom, point);
-        assert!(violations.contains(expected), "{idiom} {point}: {violations}");
+    for (idiom, expected) in [("flush", "effects were repeated"), ("transfer", "half of a transfer")] {
+        let damage = |diverges| {
+            Scenario { idiom, point: "after-write", diverges, concurrency: 1 }
+                .run(&builds)
+                .accepted
+                .join("; ")
+        };
+        // With a replay, the node rolls back, and no swap is forced.
+        assert_eq!(damage(false), "", "{idiom}");
+        assert!(damage(true).contains(expected), "{idiom}");
     }
 }
 
 fn only_repeated_crashes_outside_client_requests_silence_a_node(language: &'static Language) {
     let builds = Builds::of(language, true);
     let scenario = Scenario { idiom: "transfer", point: "after-write", diverges: true, concurrency: 1 };
-    let mut rig = scenario.start(&builds, SwapModel::CURRENT);
+    let mut rig = scenario.start(&builds);
     let mut notes = vec![rig.request("c1", "note")];
     rig.swap(&builds.bad, false).unwrap();
     notes.push(rig.request("c1", "note"));

@@ -5,9 +5,9 @@
 use std::collections::BTreeMap;
 
 use glomers_protocol::ErrorCode;
-use glomers_runtime::guest::{Limits, Plugin};
-use glomers_runtime::node::{CopyMethod, Otherwise, SwapEvent, SwapModel, SwapOptions, Timeouts, new_node};
-use glomers_test_support::driver::{Driver, Message, Network, SWAP_LIMIT_MS, World};
+use glomers_runtime::guest::Plugin;
+use glomers_runtime::node::{Otherwise, SwapEvent, SwapOptions, Timeouts};
+use glomers_test_support::driver::{Driver, Message, Network, SWAP_LIMIT_MS};
 use serde_json::{Value, json};
 
 /// The number of a request. It is also the value that the request stores.
@@ -50,12 +50,8 @@ pub struct Rig {
 }
 
 impl Rig {
-    pub fn start(plugin: &Plugin, model: SwapModel, settings: &[(&str, &str)]) -> Rig {
-        let settings = settings.iter().map(|&(key, value)| (key.to_owned(), value.to_owned())).collect();
-        let rules = (model, CopyMethod::Replay);
-        let node =
-            new_node(plugin, World::default(), Limits::default(), Timeouts::default(), settings, rules);
-        let mut driver = Driver::from_node(node.unwrap());
+    pub fn start(plugin: &Plugin, settings: &[(&str, &str)]) -> Rig {
+        let mut driver = Driver::new(plugin, Timeouts::default(), settings);
         driver.receive(
             "c0",
             &json!({"type": "init", "msg_id": 0, "node_id": "n1", "node_ids": ["n1", "n2", "n3"]}),

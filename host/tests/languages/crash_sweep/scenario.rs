@@ -1,6 +1,6 @@
 //! One run of the sweep: swaps in the bad build under load, restores the good one, and checks the replies, the effects and the state.
 
-use glomers_runtime::node::{SwapEvent, SwapModel};
+use glomers_runtime::node::SwapEvent;
 use serde_json::Value;
 
 use super::builds::Builds;
@@ -20,26 +20,33 @@ pub struct Scenario {
 pub struct Report {
     pub outcome: Outcome,
     pub violations: Vec<String>,
+    /// The checks that a forced swap has failed. The operator has accepted this damage.
+    pub accepted: Vec<String>,
     pub log: String,
 }
 
 impl Scenario {
     /// A node that runs the good build.
-    pub fn start(self, builds: &Builds, model: SwapModel) -> Rig {
-        let uses_handover = builds.has_handover && model == SwapModel::CURRENT;
+    pub fn start(self, builds: &Builds) -> Rig {
         let settings = [
             ("idiom", self.idiom),
             ("point", self.point),
             ("diverges", &self.diverges.to_string()),
-            ("uses-handover", &uses_handover.to_string()),
+            ("uses-handover", &builds.has_handover.to_string()),
         ];
-        Rig::start(&builds.good, model, &settings)
+        Rig::start(&builds.good, &settings)
     }
 
-    pub fn run(self, builds: &Builds, model: SwapModel) -> Report {
-        let rig = self.start(builds, model);
-        let mut run =
-            Run { scenario: self, rig, notes: Vec::new(), operations: Vec::new(), violations: Vec::new() };
+    pub fn run(self, builds: &Builds) -> Report {
+        let rig = self.start(builds);
+        let mut run = Run {
+            scenario: self,
+            rig,
+            notes: Vec::new(),
+            operations: Vec::new(),
+            violations: Vec::new(),
+            accepted: Vec::new(),
+        };
         run.expect_service("before the swap");
         let outcome = match run.rig.swap(&builds.bad, false) {
             Ok(()) => run.crash_and_restore(builds),
@@ -53,7 +60,7 @@ impl Scenario {
         run.check_replies();
         run.check_effects(outcome);
         run.check_state(outcome);
-        Report { outcome, violations: run.violations, log: run.rig.log() }
+        Report { outcome, violations: run.violations, accepted: run.accepted, log: run.rig.log() }
     }
 }
 
@@ -63,11 +70,17 @@ struct Run {
     notes: Vec<Id>,
     operations: Vec<Id>,
     violations: Vec<String>,
+    accepted: Vec<String>,
 }
 
 impl Run {
     fn require(&mut self, holds: bool, violation: String) {
         self.violations.extend((!holds).then_some(violation));
+    }
+
+    fn require_unless(&mut self, is_accepted: bool, holds: bool, violation: String) {
+        let list = if is_accepted { &mut self.accepted } else { &mut self.violations };
+        list.extend((!holds).then_some(violation));
     }
 
     /// Sends overlapping operations between two notes, and waits. Returns the operations.
@@ -143,9 +156,10 @@ impl Run {
             repetitions += count.saturating_sub(1);
         }
         // The operator has accepted that the write whose reply crashed is still in the queue.
-        let accepted = usize::from(outcome == Outcome::NeedsForce && self.scenario.idiom == "flush");
-        let is_right = repetitions == accepted || is_idempotent(self.scenario.idiom);
-        self.require(is_right, format!("{repetitions} effects were repeated"));
+        let is_accepted =
+            outcome == Outcome::NeedsForce && self.scenario.idiom == "flush" && repetitions == 1;
+        let is_right = repetitions == 0 || is_idempotent(self.scenario.idiom);
+        self.require_unless(is_accepted, is_right, format!("{repetitions} effects were repeated"));
     }
 
     fn check_state(&mut self, outcome: Outcome) {
@@ -172,7 +186,11 @@ impl Run {
             }
         };
         self.require(is_right, format!("{done:?} are done, but {succeeded:?} succeeded"));
-        let is_whole = state["debited"] == state["credited"] || outcome == Outcome::NeedsForce;
-        self.require(is_whole, format!("half of a transfer is visible: {state}"));
+        let is_whole = state["debited"] == state["credited"];
+        self.require_unless(
+            outcome == Outcome::NeedsForce,
+            is_whole,
+            format!("half of a transfer is visible: {state}"),
+        );
     }
 }

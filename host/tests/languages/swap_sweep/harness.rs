@@ -11,7 +11,6 @@ use glomers_campaign::{Files, Loader};
 use glomers_checker::checker::Valid;
 use glomers_protocol::json;
 use glomers_runtime::guest::{Plugin, TrapCause};
-use glomers_runtime::node::SwapModel;
 use glomers_search::Outcome;
 use glomers_search::shrink::Candidate;
 use glomers_simulator::Test;
@@ -23,8 +22,10 @@ use glomers_simulator::network::Links;
 use glomers_simulator::random::Seed;
 use glomers_simulator::results::Results;
 use glomers_simulator::schedule::{Entry, Schedule, Scripted};
-use glomers_simulator::simulated::{SimulatedCluster, set_swap_model};
+use glomers_simulator::simulated::SimulatedCluster;
 use glomers_test_support::crashing::{Events, crashing_on, ignoring_selectors};
+
+use crate::support::hide_interface;
 
 /// The flags of every run. A plugin's own flags replace them.
 const FLAGS: &str = "--node-count 3 --rate 40 --time-limit 1 --latency 10";
@@ -62,7 +63,6 @@ impl fmt::Display for Tally {
 pub struct Sweep {
     versions: [Plugin; 2],
     spec: TestSpec,
-    model: SwapModel,
     test: Test,
     entries: Vec<Entry>,
     /// How long a run with swaps continues after its load.
@@ -73,18 +73,27 @@ pub struct Sweep {
 type Event = (u64, usize);
 
 impl Sweep {
-    pub fn new(plugin: &Path, flags: &str, model: SwapModel) -> Sweep {
+    pub fn new(plugin: &Path, flags: &str) -> Sweep {
         let wasm = load::read(plugin).unwrap();
         let versions = [ignoring_selectors(&wasm), crashing_on(&wasm, Events::NONE)]
             .map(|it| load::plugin(plugin, &it, 1).unwrap());
         let spec = FLAGS.parse::<TestSpec>().unwrap().overlay(&flags.parse().unwrap()).unwrap();
         let test = spec.test(Files.workload(&spec.workload, spec.setup().limits).unwrap(), Seed(1)).unwrap();
-        let mut sweep = Sweep { versions, spec, model, test, entries: Vec::new(), tail_ns: 0 };
+        let mut sweep = Sweep { versions, spec, test, entries: Vec::new(), tail_ns: 0 };
         let (outcome, _) = sweep.run(&sweep.test, None);
         assert_ne!(outcome.results.valid, Valid::False, "{flags}: {}", summary(&outcome.results));
         sweep.entries = Candidate::of(&sweep.test, &outcome).entries;
         sweep.test.faults = "swap=next".parse().unwrap();
         sweep
+    }
+
+    /// Makes each swap lose the state: the second version cannot load one, and starts without it.
+    pub fn without_state(mut self, plugin: &Path) -> Sweep {
+        let mut wasm = load::read(plugin).unwrap();
+        ["migrate", "handover"].into_iter().for_each(|interface| hide_interface(&mut wasm, interface));
+        self.versions[1] = load::plugin(plugin, &wasm, 1).unwrap();
+        self.spec = self.spec.overlay(&"--swap-fresh".parse().unwrap()).unwrap();
+        self
     }
 
     /// Cuts the first node off twice, while the load lasts.
@@ -178,9 +187,7 @@ impl Sweep {
 
     fn run(&self, test: &Test, crash: Option<Event>) -> (Outcome, Observations) {
         let [first, next] = &self.versions;
-        let mut cluster =
-            SimulatedCluster::new(first, test.options.nodes.len(), self.spec.setup(), test.seed);
-        set_swap_model(&mut cluster, self.model);
+        let cluster = SimulatedCluster::new(first, test.options.nodes.len(), self.spec.setup(), test.seed);
         let mut cluster = Observer {
             cluster: cluster.with_successor(Some(next)),
             names: &test.options.nodes,

@@ -6,7 +6,6 @@ mod harness;
 
 use std::path::Path;
 
-use glomers_runtime::node::SwapModel;
 use glomers_simulator::workload::Definition;
 use glomers_test_support::plugins::plugin;
 use glomers_test_support::promises::Promise;
@@ -37,7 +36,7 @@ fn reruns_are_accepted_up_to_their_bound() {
 fn problems_of(name: &str, plugin: &Path, flags: &str, has_partitions: bool) -> Vec<String> {
     let mut problems = Vec::new();
     for nemesis in ["", "with partitions"].into_iter().take(1 + usize::from(has_partitions)) {
-        let sweep = Sweep::new(plugin, flags, SwapModel::CURRENT);
+        let sweep = Sweep::new(plugin, flags);
         let sweep = if nemesis.is_empty() { sweep } else { sweep.with_partitions() };
         let (swaps, crashes) = (sweep.swap_at_every_event(), sweep.crash_at_every_event());
         let report = format!("{name} {nemesis}\n  swaps: {swaps}\n  crashes: {crashes}");
@@ -115,10 +114,10 @@ mod of_idioms {
 
     super::super::each_language!(
         #[ignore = "suite: rust-swaps"]
-        the_idioms_survive_only_with_the_drain
+        the_idioms_survive_only_with_their_state
     );
 
-    fn the_idioms_survive_only_with_the_drain(language: &'static Language) {
+    fn the_idioms_survive_only_with_their_state(language: &'static Language) {
         let plugin = idioms(language);
         assert_none([problems_of(
             &format!("idioms in {}", language.title),
@@ -126,10 +125,9 @@ mod of_idioms {
             "-w g-counter --rate 100",
             true,
         )]);
-        let undrained = Sweep::new(&plugin, "-w g-counter --rate 100", SwapModel::Verified)
-            .with_partitions()
-            .swap_at_every_event();
-        assert!(undrained.violations.iter().any(|violation| violation.contains("final read")), "{undrained}");
+        let lossy =
+            Sweep::new(&plugin, "-w g-counter --rate 20").without_state(&plugin).swap_at_every_event();
+        assert!(lossy.violations.iter().any(|violation| violation.contains("final read")), "{lossy}");
     }
 }
 

@@ -62,12 +62,12 @@ struct Tally {
 }
 
 impl Tally {
-    fn of(versions: &Versions, seeds: impl Iterator<Item = u64>, flags: &str) -> Tally {
+    fn of(versions: &Versions, seeds: impl Iterator<Item = u64>) -> Tally {
         let mut tally = Tally::default();
         for seed in seeds {
             let random = &mut ChaCha8Rng::seed_from_u64(seed);
             let (design, situation) = (Design::draw(random), Situation::draw(seed, random));
-            let flags = format!("{} {flags}", situation.flags());
+            let flags = situation.flags();
             let nodes = simulate(&versions.files, &design, &flags, &schedule(&design, situation, random));
             if let Err(problem) = tally.add(&design, situation, &nodes) {
                 let logs = nodes.map(|node| node.log).concat();
@@ -121,7 +121,7 @@ impl Tally {
 }
 
 fn assert_guarantee(versions: &Versions, seeds: Range<u64>) {
-    let mut tally = Tally::of(versions, seeds, "");
+    let mut tally = Tally::of(versions, seeds);
     let violations = std::mem::take(&mut tally.violations);
     println!("{tally:?}");
     assert!(violations.is_empty(), "{} violations:\n{}", violations.len(), violations.join("\n"));
@@ -137,17 +137,27 @@ fn assert_guarantee_in(language: &str, source: &str, seeds: Range<u64>) {
             Versions::new(fs::read(build_source(place.path(), "workers", language, source)).unwrap());
         protected::assert_guarantee(&versions, seeds.start..seeds.start + 25);
         assert_guarantee(&versions, seeds);
-        assert_model_4_fails(&versions);
+        assert_a_faulty_worker_fails(&versions);
     });
 }
 
-fn assert_model_4_fails(versions: &Versions) {
-    let is_wrong = |seed| {
-        let tally = Tally::of(versions, std::iter::once(seed), "--swap-model 4");
-        tally.violations.iter().any(|it| it.starts_with("effects were lost or repeated"))
+/// This worker sleeps in a job without saving its progress, so it repeats effects, but only in swaps.
+fn assert_a_faulty_worker_fails(versions: &Versions) {
+    let (situation, random) = (Situation::Healthy, &mut ChaCha8Rng::seed_from_u64(0));
+    let design =
+        Design { driver: "loop", steps: vec!["send", "sleep"], progress: "end", ..Design::draw(random) };
+    let judge = |entries: &[_]| {
+        Tally::default().add(
+            &design,
+            situation,
+            &simulate(&versions.files, &design, &situation.flags(), entries),
+        )
     };
-    // These seeds have no faults.
-    assert!((0..240).step_by(6).any(is_wrong));
+    let mut entries = schedule(&design, situation, random);
+    let problem = judge(&entries).unwrap_err();
+    assert!(problem.starts_with("effects were lost or repeated"), "{problem}");
+    entries.retain(|entry| entry["fault"] != "swap");
+    assert_eq!(judge(&entries), Ok(()));
 }
 
 #[test]
@@ -156,22 +166,8 @@ fn a_sample_of_rust_workers_has_each_effect_once() {
 }
 
 #[test]
-fn model_4_loses_or_repeats_an_effect() {
-    assert_model_4_fails(&Versions::in_rust());
-}
-
-#[test]
 fn a_sleep_in_a_job_without_saved_progress_repeats_effects_only_in_swaps() {
-    let (versions, random) = (Versions::in_rust(), &mut ChaCha8Rng::seed_from_u64(0));
-    let design =
-        Design { driver: "loop", steps: vec!["send", "sleep"], progress: "end", ..Design::draw(random) };
-    let (flags, mut entries) = (Situation::Healthy.flags(), schedule(&design, Situation::Healthy, random));
-    let is_exact = |entries: &[_]| {
-        simulate(&versions.files, &design, &flags, entries).iter().all(|it| it.errors.is_empty())
-    };
-    assert!(!is_exact(&entries));
-    entries.retain(|entry| entry["fault"] != "swap");
-    assert!(is_exact(&entries));
+    assert_a_faulty_worker_fails(&Versions::in_rust());
 }
 
 #[test]

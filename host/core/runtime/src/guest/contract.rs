@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use wasmtime::Result;
 use wasmtime::component::InstancePre;
 
-use super::types::{Answers, Context, Entry, Failure, ListedWork, Message, Saved, Task};
+use super::types::{Answers, Context, Entry, Failure, ListedWork, Message, Saved};
 use crate::sandbox::{Contract, Rejected};
 
 /// The WIT package and version that this host implements for nodes.
@@ -21,7 +21,6 @@ pub(super) struct Exports {
     pub expiry: Option<String>,
     pub inspect: Option<String>,
     pub migrate: Option<String>,
-    pub tasks: Option<String>,
     pub handover: Option<String>,
     pub timers: Option<String>,
     pub variables: Option<String>,
@@ -36,7 +35,6 @@ impl From<BTreeMap<String, String>> for Exports {
             expiry: names.remove("expiry"),
             inspect: names.remove("inspect"),
             migrate: names.remove("migrate"),
-            tasks: names.remove("tasks"),
             handover: names.remove("handover"),
             timers: names.remove("timers"),
             variables: names.remove("variables"),
@@ -65,9 +63,6 @@ pub(super) fn check_exports<T: 'static>(pre: &InstancePre<T>, exports: &Exports)
     if let Some(migrate) = &exports.migrate {
         CONTRACT.check_export::<T, (), (Result<Option<Saved>, String>,)>(pre, migrate, "save")?;
         CONTRACT.check_export::<T, (Context<'_>, &Saved), (Result<(), String>,)>(pre, migrate, "load")?;
-    }
-    if let Some(tasks) = &exports.tasks {
-        CONTRACT.check_export::<T, (), (Vec<Task>,)>(pre, tasks, "pending")?;
     }
     if let Some(handover) = &exports.handover {
         type Started = (Result<(), String>,);

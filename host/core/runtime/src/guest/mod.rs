@@ -18,11 +18,11 @@ pub(crate) use instance::Detached;
 pub use instance::Guest;
 pub use plugin::Plugin;
 pub use toolchain::{Producer, is_interpreted, producers};
+pub(crate) use types::Work;
 pub use types::{
     Answer, Answers, Assertion, Change, Claim, Context, DiskError, Entries, Entry, Failure, Message, Saved,
     Store,
 };
-pub(crate) use types::{Task, Work};
 
 // Re-exported because all code that runs guests needs them.
 pub use crate::sandbox::{

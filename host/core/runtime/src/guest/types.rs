@@ -111,16 +111,6 @@ pub struct Saved {
     pub bytes: Vec<u8>,
 }
 
-/// Unfinished work of a guest: `tasks.task`.
-#[derive(Clone, Debug, ComponentType, Lift)]
-#[component(record)]
-pub(crate) struct Task {
-    pub name: String,
-    /// Whether the task belongs to the start hook.
-    #[component(name = "is-from-start")]
-    pub is_from_start: bool,
-}
-
 /// A task that a guest has not finished, as its `pending` export lists it: `handover.work`.
 #[derive(ComponentType, Lift)]
 #[component(record)]
@@ -133,7 +123,7 @@ pub(super) struct ListedWork {
     request: Option<u64>,
 }
 
-/// A task that a guest has not finished, decoded from either `handover.work` or `tasks.task`.
+/// A task that a guest has not finished.
 #[derive(Clone, Debug)]
 pub(crate) struct Work {
     pub name: String,
@@ -147,19 +137,13 @@ pub(crate) struct Work {
     pub request: Option<u64>,
 }
 
-/// The start of the name that the Go SDK gives its `init` handler. `handover.work` is released and cannot
-/// gain a field, so built plugins identify that handler only by this text.
+/// The start of the name that the Go SDK gives its `init` handler. A new field in `handover.work` would
+/// break every built plugin, so only this text identifies that handler.
 const GO_INIT_HANDLER: &str = r#"the handler of "init""#;
 
 impl From<ListedWork> for Work {
     fn from(ListedWork { name, is_from_start, is_calling, request }: ListedWork) -> Work {
         Work { is_init_handler: name.starts_with(GO_INIT_HANDLER), name, is_from_start, is_calling, request }
-    }
-}
-
-impl From<Task> for Work {
-    fn from(Task { name, is_from_start }: Task) -> Work {
-        Work { name, is_from_start, is_calling: false, is_init_handler: false, request: None }
     }
 }
 

@@ -42,9 +42,9 @@ use self::runner::Runner;
 pub use self::runner::observer::{is_changed_by_inspection, isolate_inspection};
 pub use self::runner::subprocess::{BackgroundTask, Child, Subprocess, Task, Tick};
 pub use self::swap::{
-    FailedAudit, FailedRestart, Handover, Otherwise, SwapEvent, SwapModel, SwapOptions, Swapped,
-    check_swap_invariants, final_state_warnings, has_pending_upgrade, poll_audit, replace_request,
-    require_restartable, shell, try_restart, withdraw_rehearsal, withdraw_upgrade,
+    FailedAudit, FailedRestart, Handover, Otherwise, SwapEvent, SwapOptions, Swapped, check_swap_invariants,
+    final_state_warnings, has_pending_upgrade, poll_audit, replace_request, require_restartable, shell,
+    try_restart, withdraw_rehearsal, withdraw_upgrade,
 };
 use self::swap::{History, Swapper, hooks};
 use crate::guest::{Guest, Level, Limits, Origin, Plugin, Trap, TrapCause};
@@ -76,26 +76,25 @@ enum Phase {
     Running,
 }
 
-/// Like [`Node::new`], but the caller chooses the swap model and how the node copies its guest. The
-/// simulator and the drivers use it.
+/// Like [`Node::new`], but the caller chooses how the node copies its guest. The simulator and the drivers
+/// use it.
 pub fn new_node<E: Environment>(
     plugin: &Plugin,
     environment: E,
     limits: Limits,
     timeouts: Timeouts,
     settings: Vec<(String, String)>,
-    (model, copy_method): (SwapModel, CopyMethod),
+    copy_method: CopyMethod,
 ) -> Result<Node<E>, Trap> {
     let Timeouts { cluster_wait, request_timeout } = timeouts;
-    let mut core = Core::new(environment, request_timeout);
-    let (swapper, history) = hooks::new(model, &mut core);
+    let core = Core::new(environment, request_timeout);
     Ok(Node {
         runner: Runner::new(plugin, core, limits, settings, copy_method)?,
         cluster_wait,
         phase: Phase::Waiting(Inbox::default()),
         batch: Batch::default(),
-        swapper,
-        history,
+        swapper: Swapper::new(),
+        history: History::new(),
         is_too_large: false,
         has_trapped_in_inspect: false,
         is_start_refused: false,
@@ -116,7 +115,7 @@ impl<E: Environment> Node<E> {
     ) -> Result<Node<E>, Trap> {
         // A swap needs a copy of the running instance. A library must not fork its caller's process, so the
         // node makes that copy by replay.
-        new_node(plugin, environment, limits, timeouts, settings, (SwapModel::CURRENT, CopyMethod::Replay))
+        new_node(plugin, environment, limits, timeouts, settings, CopyMethod::Replay)
     }
 
     fn core(&mut self) -> &mut Core<E> {

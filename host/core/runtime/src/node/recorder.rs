@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::hash::{BuildHasher, Hash};
 use std::ops::Range;
 
-use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
+use rustc_hash::{FxBuildHasher, FxHashMap};
 use wasmtime::{Result, format_err};
 
 use super::calls::{JobName, Wakeup};
@@ -41,12 +41,9 @@ pub(super) struct Tape {
     has_diverged: bool,
     /// The undo log of the current event, oldest effect first.
     pub undo: Vec<Undo>,
-    /// The disk keys whose original values are already in `undo`. A second write to such a key needs no
-    /// entry.
-    undo_keys: FxHashSet<Vec<u8>>,
     /// Whether any completed event has written to the disk.
     pub has_written: bool,
-    /// The values that the written keys had when the recording began, if the node stages writes.
+    /// The values that the written keys had when the recording began.
     pub originals: Values,
     /// If set, the instance is another version than the recorded one, and uses a scratch disk.
     pub guide: Option<Guide>,
@@ -134,10 +131,6 @@ impl Kind {
     pub fn is_effect(self) -> bool {
         matches!(self, Kind::Call | Kind::ServiceWrite | Kind::Reply | Kind::Output)
     }
-
-    pub fn leaves_the_node(self) -> bool {
-        self.is_effect() || self == Kind::Query
-    }
 }
 
 impl Import {
@@ -163,14 +156,9 @@ impl Import {
 pub(super) enum Undo {
     OpenedCall(u64),
     SetTimer(u64),
-    CancelledTimer {
-        timer: u64,
-        deadline_ns: u64,
-    },
+    CancelledTimer { timer: u64, deadline_ns: u64 },
     BeganJob(u64),
     EndedJob(u64, JobName),
-    /// Only in swap models 2 to 5: a key with its previous value, or an error if that was unreadable.
-    Wrote(Result<Change, DiskError>),
 }
 
 #[derive(Clone)]
@@ -184,8 +172,6 @@ enum Value {
 
 impl Value {
     fn bytes(&self) -> usize {
-        // Do not count `Import::kind`. That would change when a recording is full, and stored schedules
-        // depend on it.
         size_of::<(u64, Value)>()
             + match self {
                 Value::Read(Ok(Some(value))) => value.len(),
@@ -238,7 +224,6 @@ impl Tape {
     /// Marks the current event as completed, and clears its undo log. Returns the range of its imports on the
     /// tape.
     pub fn commit(&mut self) -> Range<usize> {
-        self.has_written |= self.undo.iter().any(|undo| matches!(undo, Undo::Wrote(_)));
         self.undo.clear();
         self.event_bytes = 0;
         std::mem::replace(&mut self.committed, self.imports.len())..self.committed
@@ -341,11 +326,6 @@ impl<E: Environment> Recorder<E> {
         self.tape.as_ref().map_or(0, |tape| tape.ahead_ns)
     }
 
-    /// The part of a call's hash that names its service.
-    fn service(&self, store: Store) -> &'static str {
-        if self.core.hashes_service { store.service() } else { "" }
-    }
-
     fn hides_disk(&self) -> bool {
         self.tape.as_ref().is_some_and(|tape| tape.hides_disk)
     }
@@ -372,13 +352,7 @@ impl<E: Environment> Recorder<E> {
     /// Adds to the undo log, if the node is recording.
     fn log_undo<U: IntoIterator<Item = Undo>>(&mut self, undo: impl FnOnce(&mut Core<E>) -> U) {
         if let Some(tape) = self.tape.as_mut().filter(|tape| tape.position.is_none()) {
-            if tape.undo.is_empty() {
-                tape.undo_keys.clear();
-            }
-            tape.undo.extend(undo(&mut self.core).into_iter().filter(|undo| match undo {
-                Undo::Wrote(Ok(change)) => tape.undo_keys.insert(change.key.clone()),
-                _ => true,
-            }));
+            tape.undo.extend(undo(&mut self.core));
         }
     }
 
@@ -461,18 +435,15 @@ impl<E: Environment> Host for Recorder<E> {
     }
 
     fn kv_read(&mut self, store: Store, key: &str, timeout_ms: u32) -> Result<u64> {
-        self.open_call(Kind::Query, ("kv-read", self.service(store), key), timeout_ms, |core| {
+        self.open_call(Kind::Query, ("kv-read", store.service(), key), timeout_ms, |core| {
             core.kv_read(store, key, timeout_ms)
         })
     }
 
     fn kv_write(&mut self, store: Store, key: &str, value: &str, timeout_ms: u32) -> Result<u64> {
-        self.open_call(
-            Kind::ServiceWrite,
-            ("kv-write", self.service(store), key, value),
-            timeout_ms,
-            |core| core.kv_write(store, key, value, timeout_ms),
-        )
+        self.open_call(Kind::ServiceWrite, ("kv-write", store.service(), key, value), timeout_ms, |core| {
+            core.kv_write(store, key, value, timeout_ms)
+        })
     }
 
     fn kv_cas(
@@ -484,7 +455,7 @@ impl<E: Environment> Host for Recorder<E> {
         create: bool,
         timeout_ms: u32,
     ) -> Result<u64> {
-        self.open_call(Kind::Call, ("kv-cas", self.service(store), key, from, to), timeout_ms, |core| {
+        self.open_call(Kind::Call, ("kv-cas", store.service(), key, from, to), timeout_ms, |core| {
             core.kv_cas(store, key, from, to, create, timeout_ms)
         })
     }
@@ -520,9 +491,6 @@ impl<E: Environment> Host for Recorder<E> {
     fn disk_write(&mut self, changes: Vec<Change>, is_whole: bool) -> Result<Result<(), DiskError>> {
         if self.ahead_ns() > 0 {
             return Ok(Ok(()));
-        }
-        if !self.core.stages_writes && self.core.scratch_disk.is_none() {
-            self.log_undo(|core| core.previous_values(&changes));
         }
         let hash = |Change { key, value }: &Change| FxBuildHasher.hash_one((key, value));
         let contents: Vec<u64> =

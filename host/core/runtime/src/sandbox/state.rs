@@ -78,8 +78,8 @@ impl<H: Surroundings + ?Sized> State<H> {
 
     /// Applies the limit again. A memory never shrinks, so the growth beyond `exempt_from` bytes no longer counts
     /// against the limit. The total of such growth stays within the headroom.
-    pub(crate) fn end_headroom(&mut self, exempt_from: Option<usize>) {
-        let growth = exempt_from.map_or(0, |bytes| self.memory_bytes().saturating_sub(bytes));
+    pub(crate) fn end_headroom(&mut self, exempt_from: usize) {
+        let growth = self.memory_bytes().saturating_sub(exempt_from);
         self.meter.exempt = (self.meter.exempt + growth).min(std::mem::take(&mut self.meter.headroom));
     }
 

@@ -14,7 +14,7 @@ mod wake;
 mod watch;
 
 use glomers_runtime::guest::{Limits, Plugin};
-use glomers_runtime::node::{CopyMethod, Node, SwapModel, Timeouts, new_node, require_restartable};
+use glomers_runtime::node::{CopyMethod, Node, Timeouts, new_node, require_restartable};
 
 pub use self::audit::{audit, warn_of_open_audit};
 pub use self::disk::{FileDisk, has_disk};
@@ -57,8 +57,8 @@ pub fn start(plugin: &Plugin, options: Options) -> Option<(Node<Process>, Reload
     options.reload.files().take_if(|_| !has_directory);
     options.reload.log_changes(options.log);
     let process = Process::new(options.log, options.data);
-    let swaps = (SwapModel::CURRENT, CopyMethod::Subprocess(subprocess::SUBPROCESS));
-    match new_node(plugin, process, options.limits, options.timeouts, options.settings, swaps) {
+    let copy_method = CopyMethod::Subprocess(subprocess::SUBPROCESS);
+    match new_node(plugin, process, options.limits, options.timeouts, options.settings, copy_method) {
         Ok(mut node) => {
             if has_directory {
                 require_restartable(&mut node);

@@ -143,6 +143,10 @@ impl Handler for State {
             "announces" => node.send("observer", &json!({"type": "started", "is_bad": is_version(b"BD")})),
             "notifies" => node.spawn_resident(notify(node.clone(), false)),
             "sleeps-and-notifies" => node.spawn_resident(notify(node.clone(), true)),
+            // The flush deposits the same additions later.
+            "deposits" if node.state().buffer > 0 => {
+                node.send("bank", &json!({"type": "deposit", "amount": node.state().buffer, "id": node.id()}))
+            }
             "clears-count" => node.state().count = 0,
             start @ ("busy" | "busy-and-clears-count") => {
                 node.state().count *= u64::from(start == "busy");

@@ -1,5 +1,5 @@
 //! Calls the exports of the `handover` interface. For a guest without that interface, `snapshot` falls back
-//! to `migrate.save`, and `pending` to `tasks.pending`.
+//! to `migrate.save`, and `pending` lists nothing.
 
 use wasmtime::component::{Instance, TypedFunc};
 use wasmtime::{Result, Store};
@@ -51,17 +51,13 @@ impl<H: Host> Guest<H> {
     pub(crate) fn snapshot(&mut self) -> Result<Result<Option<Saved>, String>, Trap> {
         match self.functions.handover {
             Some(handover) => self.call_with_headroom(handover.snapshot),
-            None => self.save_with_headroom(),
+            None => self.save(),
         }
     }
 
     pub(crate) fn work(&mut self) -> Result<Vec<Work>, Trap> {
-        Ok(match self.functions.handover {
-            Some(handover) => {
-                self.call_with_headroom(handover.pending)?.into_iter().map(Work::from).collect()
-            }
-            None => self.tasks()?.into_iter().map(Work::from).collect(),
-        })
+        let Some(Handover { pending, .. }) = self.functions.handover else { return Ok(Vec::new()) };
+        Ok(self.call_with_headroom(pending)?.into_iter().map(Work::from).collect())
     }
 
     pub(crate) fn prepare(&mut self, context: Context<'_>, with_init: bool) -> Result<Started, Trap> {

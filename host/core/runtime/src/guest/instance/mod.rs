@@ -13,7 +13,7 @@ use self::handover::Handover;
 use super::contract::Exports;
 use super::host::Host;
 use super::plugin::{Code, Plugin};
-use super::types::{Answers, Context, Entry, Failure, Message, Saved, Task};
+use super::types::{Answers, Context, Entry, Failure, Message, Saved};
 use crate::sandbox::{Crash, Limits, Running, State, Trap, TrapCause, depends_on_tier, function};
 
 /// The extra memory that `save` may use, as a multiple of the memory limit. A buffer that grows by doubling
@@ -27,8 +27,6 @@ pub struct Guest<H> {
     running: Running<dyn Host>,
     functions: Functions,
     code: Code,
-    /// Whether the memory that `save` allocates is exempt from the limit afterwards. Successors inherit this.
-    pub(crate) exempts_saves: bool,
     /// In a forked process, where no thread interrupts a guest, this sets a limit on the CPU time. Zero removes it.
     pub(crate) cpu_timer: Option<fn(Duration)>,
 }
@@ -53,8 +51,8 @@ impl<H> Guest<H> {
     }
 
     fn without_host<Other>(self) -> Guest<Other> {
-        let Guest { running, functions, code, exempts_saves, cpu_timer, .. } = self;
-        Guest { host: None, running, functions, code, exempts_saves, cpu_timer }
+        let Guest { running, functions, code, cpu_timer, .. } = self;
+        Guest { host: None, running, functions, code, cpu_timer }
     }
 }
 
@@ -68,7 +66,6 @@ struct Functions {
     on_expired: Option<TypedFunc<(u64,), ()>>,
     state: Option<TypedFunc<(), (String,)>>,
     migrate: Option<Migrate>,
-    tasks: Option<TypedFunc<(), (Vec<Task>,)>>,
     handover: Option<Handover>,
     defer_timers: Option<TypedFunc<(), ()>>,
     variables: Option<TypedFunc<(), (String,)>>,
@@ -102,14 +99,7 @@ impl<H: Host> Guest<H> {
         let (mut running, functions) = started.map_err(|(trap, host)| (trap, downcast_host(host)))?;
         running.state().set_toolchain(plugin.toolchain);
         let host = Some(downcast_host(running.state().take_host()));
-        Ok(Guest {
-            host,
-            running,
-            functions,
-            code: plugin.code.clone(),
-            exempts_saves: false,
-            cpu_timer: None,
-        })
+        Ok(Guest { host, running, functions, code: plugin.code.clone(), cpu_timer: None })
     }
 
     /// Runs one event. The host moves into the instance's store for the duration of the call.
@@ -129,11 +119,10 @@ impl<H: Host> Guest<H> {
     /// back](Guest::give_back), this guest must not be called.
     pub fn successor(&mut self, plugin: &Plugin) -> Result<Guest<H>, Trap> {
         let host = self.host.take().expect("a guest has one successor at a time");
-        let successor = Guest::instantiate(plugin, host, self.running.limits()).map_err(|(trap, host)| {
+        Guest::instantiate(plugin, host, self.running.limits()).map_err(|(trap, host)| {
             self.host = Some(host);
             trap
-        })?;
-        Ok(Guest { exempts_saves: self.exempts_saves, ..successor })
+        })
     }
 
     /// Drops this guest and returns its host to the predecessor.
@@ -176,25 +165,11 @@ impl<H: Host> Guest<H> {
     }
 
     /// `migrate.save`. The inner result is the state, `None` if the guest is not ready yet, or the guest's
-    /// reason for refusing. Call it only if the guest exports `migrate`.
+    /// reason for refusing. Call it only if the guest exports `migrate`. The serialized copy of the state may
+    /// exceed the memory limit.
     pub fn save(&mut self) -> Result<Result<Option<Saved>, String>, Trap> {
         let Some(Migrate { save, .. }) = self.functions.migrate else { return Ok(Ok(None)) };
-        self.enter(|store| save.call(store, ())).map(|(result,)| result)
-    }
-
-    /// [`Guest::save`] with room for the serialized copy of the state, which may exceed the memory limit.
-    pub(crate) fn save_with_headroom(&mut self) -> Result<Result<Option<Saved>, String>, Trap> {
-        let Some(Migrate { save, .. }) = self.functions.migrate else { return Ok(Ok(None)) };
         self.call_with_headroom(save)
-    }
-
-    pub(crate) fn lists_tasks(&self) -> bool {
-        self.functions.tasks.is_some() || self.has_handover()
-    }
-
-    /// `tasks.pending`. Returns an empty list if the guest does not export `tasks`.
-    pub(crate) fn tasks(&mut self) -> Result<Vec<Task>, Trap> {
-        self.functions.tasks.map_or(Ok(Vec::new()), |tasks| self.call_with_headroom(tasks))
     }
 
     fn call_with_headroom<R>(&mut self, function: TypedFunc<(), (R,)>) -> Result<R, Trap>
@@ -202,14 +177,13 @@ impl<H: Host> Guest<H> {
         (R,): ComponentNamedList + Lift,
     {
         let headroom = self.running.limits().memory_bytes.saturating_mul(SAVE_HEADROOM);
-        let is_exempt = self.exempts_saves;
         self.enter(|store| {
             // Lift wasmtime's limit of 128 MiB on the size of a result, which a large state would exceed.
             let result_limit = store.hostcall_fuel();
             store.set_hostcall_fuel(usize::MAX);
             let used = store.data_mut().begin_headroom(headroom);
             let result = function.call(&mut *store, ());
-            store.data_mut().end_headroom(is_exempt.then_some(used));
+            store.data_mut().end_headroom(used);
             store.set_hostcall_fuel(result_limit);
             result.map(|(result,)| result)
         })
@@ -379,11 +353,6 @@ impl Functions {
                 .handover
                 .as_ref()
                 .map(|name| Handover::find(instance, store, name))
-                .transpose()?,
-            tasks: exports
-                .tasks
-                .as_ref()
-                .map(|tasks| function(instance, store, tasks, "pending"))
                 .transpose()?,
         })
     }

@@ -295,15 +295,6 @@ impl Calls {
         }
     }
 
-    /// Reopens a call whose outcome the guest has not handled. At `at_ns`, the call times out or, if it is a
-    /// sync, completes.
-    pub fn reopen(&mut self, call: u64, kind: CallKind, at_ns: u64) {
-        self.calls
-            .insert(call, OpenCall { timeout_ms: 0, deadline_ns: at_ns, kind, dest: u16::MAX, digest: 0 });
-        self.alarms
-            .insert((at_ns, if kind == CallKind::Sync { Alarm::Sync(call) } else { Alarm::Call(call) }));
-    }
-
     /// Removes a call, a timer or a job that an omitted event has started.
     pub fn forget(&mut self, wakeup: Wakeup) {
         match wakeup {
@@ -358,11 +349,6 @@ impl Calls {
             .iter()
             .find(|(_, alarm)| matches!(alarm, Alarm::Timer(_)))
             .map(|(deadline_ns, _)| *deadline_ns)
-    }
-
-    /// When the last pending timer fires.
-    pub fn last_timer_ns(&self) -> Option<u64> {
-        self.timers.values().copied().max()
     }
 
     /// Describes the oldest selected call for the log, such as "a reply from n2". Returns `None` if no call

@@ -14,8 +14,7 @@ impl<E> Core<E> {
     /// The event timeout of a copy that runs ahead. It is short, because a loop may spin when its call times
     /// out.
     pub(in crate::node) fn copy_timeout(&self) -> Duration {
-        let timeout = Duration::from_nanos(EVENT_NS + EVENT_NS_PER_BYTE * self.state_bytes as u64);
-        if self.limits_copies { timeout } else { Duration::MAX }
+        Duration::from_nanos(EVENT_NS + EVENT_NS_PER_BYTE * self.state_bytes as u64)
     }
 }
 

@@ -68,15 +68,7 @@ pub(super) struct Core<E> {
     /// A reusable buffer for the bodies that the host builds.
     scratch: String,
     pub(super) gate: Gate,
-    /// Whether the hash of a key-value call includes its service. The swap model decides that.
-    pub(super) hashes_service: bool,
-    /// Whether the swap model stages writes instead of undoing them.
-    pub(super) stages_writes: bool,
-    /// Whether the swap model gives the events of a copy a short timeout.
-    pub(super) limits_copies: bool,
-    /// Whether the swap model exempts the memory that `save` allocates from the limit.
-    pub(super) exempts_saves: bool,
-    /// The size of the last state with which a copy ran. That timeout grows with it.
+    /// The size of the last state with which a copy ran. The timeout of a copy's events grows with it.
     pub(super) state_bytes: usize,
     /// The time of the last call with a timeout of 0, and the number of events that made one at that time.
     instant_calls: (u64, u32),
@@ -128,10 +120,6 @@ impl<E: Environment> Core<E> {
             inspection_random: 0,
             scratch: String::new(),
             gate: Gate::default(),
-            hashes_service: true,
-            stages_writes: true,
-            limits_copies: true,
-            exempts_saves: true,
             state_bytes: 0,
             instant_calls: (0, 0),
             has_instant_call: false,

@@ -14,10 +14,10 @@ pub(in crate::node) struct Staged {
 }
 
 impl<E: Environment> Core<E> {
-    /// Stages the guest's writes from now on, if the swap model does that.
+    /// Stages the guest's writes from now on.
     #[inline]
     pub(in crate::node) fn stage_writes(&mut self) {
-        self.staged = self.stages_writes.then(Staged::default);
+        self.staged = Some(Staged::default());
     }
 
     /// Stages only these values, so that a copy reads another disk. The caller must drop them afterwards.

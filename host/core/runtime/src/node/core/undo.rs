@@ -15,10 +15,9 @@ impl<E: Environment> Core<E> {
         }
     }
 
-    /// Undoes calls, timers and jobs, and drops the staged writes. Only swap models 2 to 5 can fail here.
-    pub(in crate::node) fn undo(&mut self, effects: Vec<Undo>) -> Result<(), String> {
+    /// Undoes calls, timers and jobs, and drops the staged writes.
+    pub(in crate::node) fn undo(&mut self, effects: Vec<Undo>) {
         self.staged = None;
-        let mut previous = Vec::new();
         for effect in effects.into_iter().rev() {
             match effect {
                 Undo::OpenedCall(call) => self.calls.withdraw(call),
@@ -26,9 +25,7 @@ impl<E: Environment> Core<E> {
                 Undo::CancelledTimer { timer, deadline_ns } => self.calls.put_timer(timer, deadline_ns),
                 Undo::BeganJob(job) => _ = self.calls.jobs.open.remove(&job),
                 Undo::EndedJob(job, name) => _ = self.calls.jobs.open.insert(job, name),
-                Undo::Wrote(change) => previous.push(change),
             }
         }
-        self.undo_writes(previous)
     }
 }

@@ -29,7 +29,6 @@ impl<E: Environment> Runner<E> {
             let mut core = Core::new(Unused, Duration::ZERO);
             core.id = id;
             let mut guest = Guest::new(&plugin, Recorder { core, tape: Some(tape) }, limits).ok()?;
-            guest.exempts_saves = guest.host().core.exempts_saves;
             steps
                 .iter()
                 .try_for_each(|step| run_step(&mut guest, &node_ids, &settings, step, saved.as_deref()))

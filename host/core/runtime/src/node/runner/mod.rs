@@ -30,7 +30,8 @@ use crate::guest::{Guest, Level, Limits, Origin, Plugin, Trap};
 /// How a node copies its guest, for example to survive a trap in `save`.
 #[derive(Clone, Copy, Debug)]
 pub enum CopyMethod {
-    /// The node has no copy, so a trap in `save` ends it, unless it is on probation.
+    /// The node has no copy, so a trap in `save` ends it. This spares a node that is never swapped the
+    /// cost of a recording.
     InProcess,
     /// The node records all events of a plugin that can save, and replays them in another instance.
     Replay,
@@ -65,8 +66,7 @@ impl<E: Environment> Runner<E> {
     ) -> Result<Runner<E>, Trap> {
         core.memory_limit = limits.memory_bytes;
         let is_recorded = matches!(copy_method, CopyMethod::Replay) && plugin.can_migrate();
-        let mut guest = Guest::new(plugin, Recorder { core, tape: is_recorded.then(Box::default) }, limits)?;
-        guest.exempts_saves = guest.host().core.exempts_saves;
+        let guest = Guest::new(plugin, Recorder { core, tape: is_recorded.then(Box::default) }, limits)?;
         Ok(Runner {
             guest,
             plugin: plugin.clone(),

@@ -122,7 +122,8 @@ impl<E: Environment> Runner<E> {
         let host = self.guest.host();
         host.core.undo_messages(mark);
         let tape = host.tape.as_mut().ok_or("its events were not recorded")?;
-        host.core.undo(std::mem::take(&mut tape.undo))
+        host.core.undo(std::mem::take(&mut tape.undo));
+        Ok(())
     }
 
     /// Replaces the instance that has trapped with one in the state before the event that began at `mark`.

@@ -2,10 +2,10 @@
 
 use super::handover::{OnLoss, Refusal};
 use super::outcome::{Otherwise, SwapEvent, SwapOptions, Swapped};
+use super::reports;
 use super::shell::StateEditor;
 use super::state::SwapRequest;
 use super::wait::own_timers;
-use super::{dispatch, reports};
 use crate::guest::{Level, Plugin, Trap, TrapCause};
 use crate::node::{Environment, Node};
 
@@ -110,7 +110,7 @@ pub fn replace_request<E: Environment>(
     let request =
         SwapRequest { plugin, otherwise, options, on_loss, editor, was_replayed: false, awaits_jobs: false };
     own_timers::warn_of_stopped_clock(node);
-    dispatch::begin_swap(node, now_ns, request);
+    node.swapper.begin_request(now_ns, node.runner.node_index(), request);
     node.end_input(now_ns)
 }
 

@@ -4,7 +4,6 @@ use super::background::Background;
 use super::handover::Baseline;
 use super::handover::restart::DiskChecks;
 use super::handover::watched::RestartResult;
-use super::model::{Rules, SwapModel};
 use super::request::audit::Audit;
 use crate::node::Environment;
 use crate::node::calls::Replies;
@@ -12,7 +11,6 @@ use crate::node::runner::Runner;
 
 /// The swap's data that outlasts a wait. The steps that examine instances take it together with the runner.
 pub(in crate::node) struct History {
-    pub(super) rules: Rules,
     pub(super) baseline: Option<Baseline>,
     /// The recent replies, which are kept only for a plugin with protected jobs.
     pub(super) replies: Option<Box<Replies>>,
@@ -27,9 +25,8 @@ pub(in crate::node) struct History {
 }
 
 impl History {
-    pub(super) fn new(model: SwapModel) -> History {
+    pub(in crate::node) fn new() -> History {
         History {
-            rules: model.rules(),
             baseline: None,
             replies: None,
             disk_checks: DiskChecks::default(),

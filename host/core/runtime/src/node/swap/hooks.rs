@@ -4,24 +4,14 @@
 
 use glomers_protocol::Envelope;
 
-use super::model::{Procedure, SwapModel};
 use super::recovery::probation;
 use super::wait::{hold, own_timers, polls};
-use super::{History, Swapper, attempt, compat, recovery};
+use super::{attempt, recovery};
 use crate::guest::{Failure, Trap};
 use crate::node::calls::Identity;
-use crate::node::core::Withholding;
 use crate::node::inbox::{Inbox, QueuedMessage};
 use crate::node::outbox::Mark;
-use crate::node::{Core, Environment, Event, Node};
-
-/// Applies a swap model to a new core, and returns the swap's part of the node.
-pub fn new<E>(model: SwapModel, core: &mut Core<E>) -> (Swapper, History) {
-    let rules = model.rules();
-    (core.hashes_service, core.stages_writes) = (rules.distinguishes_services, rules.stages_writes);
-    (core.limits_copies, core.exempts_saves) = (rules.bounds_waiting, rules.exempts_saves);
-    (Swapper::new(model), History::new(model))
-}
+use crate::node::{Environment, Event, Node};
 
 /// Whether a swap or a rollback is pending.
 #[inline]
@@ -57,16 +47,11 @@ pub fn deliver_outcome<E: Environment>(
     identity: Identity,
     outcome: Result<&str, Failure>,
 ) -> Result<(), Trap> {
-    if node.history.rules.procedure != Procedure::Current {
-        return compat::run_outcome(node, call, identity, outcome);
-    }
     let is_kept = node.runner.init_calls.keep(call, identity, &outcome);
     if node.runner.plugin.has_jobs {
         node.history.replies.get_or_insert_default().keep(identity.digest, &outcome);
     }
-    let may_poll = node.swapper.is_holding()
-        && node.history.rules.withholding == Withholding::Polls
-        && node.swapper.keep_reply(identity.digest, &outcome);
+    let may_poll = node.swapper.is_holding() && node.swapper.keep_reply(identity.digest, &outcome);
     let (newest, mark) = (node.core().calls.newest_call(), node.core().outbox.mark());
     deliver(node, Event::Reply { call, outcome: outcome.map(Into::into) })?;
     if may_poll {
@@ -100,10 +85,7 @@ pub fn advance<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<(), Tr
     if !node.swapper.has_wait() {
         return Ok(());
     }
-    match node.history.rules.procedure {
-        Procedure::Current => attempt::advance(node, now_ns),
-        _ => compat::advance(node, now_ns),
-    }
+    attempt::advance(node, now_ns)
 }
 
 /// The next time at which the swap has work to do, even if no event arrives.
@@ -113,24 +95,14 @@ pub fn next_alarm_ns<E: Environment>(node: &Node<E>) -> Option<u64> {
     if !node.swapper.has_wait() {
         return poll_ns;
     }
-    let attempt_ns = match node.history.rules.procedure {
-        Procedure::Current => attempt::next_alarm_ns(node),
-        _ => compat::next_alarm_ns(node),
-    };
-    attempt_ns.into_iter().chain(poll_ns).min()
+    attempt::next_alarm_ns(node).into_iter().chain(poll_ns).min()
 }
 
 /// Whether the guest's timers are deferred, so that they start no new calls while a swap waits for the open
 /// ones.
 #[inline]
 pub fn defers_timers<E: Environment>(node: &mut Node<E>) -> bool {
-    if !node.swapper.is_holding() {
-        return false;
-    }
-    match node.history.rules.procedure {
-        Procedure::Current => node.core().gate.is_withholding(),
-        _ => compat::defers_timers(node),
-    }
+    node.swapper.is_holding() && node.core().gate.is_withholding()
 }
 
 /// Gives up any swap or rollback, because the node has ended. Returns the held requests.

@@ -1,7 +1,6 @@
 //! The invariants of the swap's state between two events. A simulation with swaps checks them after each
 //! input that a node survives, and so do this crate's tests.
 
-use super::model::Procedure;
 use super::state::{Contact, Health, MAX_FALLBACKS, Probation, RequestState, Swapper};
 use crate::node::core::Gate;
 use crate::node::runner::Runner;
@@ -21,7 +20,7 @@ pub fn check_swap_invariants<E: Environment>(node: &mut Node<E>) -> Checked {
     check_health(node)?;
     check_gate(&node.swapper, &node.runner.core().gate)?;
     check_runner(&mut node.runner)?;
-    if node.history.rules.procedure == Procedure::Current && node.swapper.has_wait() {
+    if node.swapper.has_wait() {
         check_deadline(&node.swapper)?;
     }
     Ok(())

@@ -61,7 +61,6 @@
 //! |---|---|
 //! | the entry for the rest of the node; for a driver | `hooks`; `api`, `outcome`, `reports`, `shell` |
 //! | states and transitions | `state`, `history`, `invariants` |
-//! | the rules of each model | `model`, `dispatch`, `compat` |
 //! | wait for the guest, and save its state | `attempt`, `wait`, `saving` |
 //! | find work that the state lacks | `lost_work` |
 //! | swap or refuse; on a real node, rehearse and audit | `request`, `background` |
@@ -74,14 +73,11 @@
 mod api;
 mod attempt;
 mod background;
-mod compat;
-mod dispatch;
 mod handover;
 mod history;
 pub(super) mod hooks;
 mod invariants;
 mod lost_work;
-mod model;
 mod outcome;
 mod recovery;
 mod reports;
@@ -97,7 +93,6 @@ pub use self::handover::state_warnings::final_state_warnings;
 pub use self::handover::watched::{FailedRestart, try_restart};
 pub(super) use self::history::History;
 pub use self::invariants::check_swap_invariants;
-pub use self::model::SwapModel;
 pub use self::outcome::{Handover, Otherwise, SwapEvent, SwapOptions, Swapped};
 pub use self::request::audit::{FailedAudit, poll_audit};
 pub(super) use self::state::Swapper;

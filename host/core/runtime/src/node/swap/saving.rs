@@ -40,6 +40,11 @@ impl From<SaveResult> for SaveOutcome {
     }
 }
 
+/// Asks the running guest for its state. An error means that the node has ended.
+pub fn save<E: Environment>(node: &mut Node<E>) -> Result<SaveOutcome, Trap> {
+    save_with(node, Event::Snapshot, Guest::snapshot)
+}
+
 /// Asks the guest for its state by calling `save`. `event` stands for that call in the recording. An error
 /// means that the node has ended.
 pub fn save_with<E: Environment>(
@@ -70,7 +75,7 @@ pub fn list<E: Environment, T>(
     event: Event<'_>,
     list: Query<E, Vec<T>>,
 ) -> Result<Vec<T>, Trap> {
-    if !node.runner.guest.lists_tasks() {
+    if !node.runner.guest.has_handover() {
         return Ok(Vec::new());
     }
     Ok(query(node, event, list)?.unwrap_or_default())

@@ -35,7 +35,7 @@ pub(super) fn reload<E: Environment>(
 
 /// Whether one JSON text has all the data of an earlier one, by the rules of a swap.
 pub fn keeps_data(before: &str, after: &str) -> bool {
-    losses(before.as_bytes(), after.as_bytes(), true).is_some_and(|losses| losses.is_empty())
+    losses(before.as_bytes(), after.as_bytes()).is_some_and(|losses| losses.is_empty())
 }
 
 /// Whether the last requested version has failed to take the state over.

@@ -9,7 +9,7 @@ use glomers_protocol::Envelope;
 use glomers_test_support::unstable::version_of;
 use serde_json::{Value, json};
 
-use super::super::{CopyMethod, Node, Otherwise, SwapEvent, SwapModel, SwapOptions, Timeouts, new_node};
+use super::super::{Node, Otherwise, SwapEvent, SwapOptions, Timeouts};
 use super::{NANOS_PER_MILLI, Plugin, World, load};
 use crate::guest::{Limits, Trap};
 
@@ -49,15 +49,14 @@ pub struct Cluster {
 
 impl Cluster {
     /// Nodes of version A that have been initialised at time 0.
-    pub fn new(count: usize, model: SwapModel, settings: &[(&str, &str)]) -> Cluster {
+    pub fn new(count: usize, settings: &[(&str, &str)]) -> Cluster {
         let names: Vec<_> = (0..count).map(|index| format!("n{index}")).collect();
         let node = |index: usize| {
             let settings =
                 settings.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect();
             let timeouts = Timeouts { cluster_wait: Duration::ZERO, ..Timeouts::default() };
             let world = World { random: (index as u64) << 32, ..World::default() };
-            new_node(version('A'), world, Limits::default(), timeouts, settings, (model, CopyMethod::Replay))
-                .unwrap()
+            Node::new(version('A'), world, Limits::default(), timeouts, settings).unwrap()
         };
         let mut cluster = Cluster {
             nodes: (0..count).map(node).collect(),

@@ -4,9 +4,7 @@ use glomers_protocol::Envelope;
 use serde_json::json;
 
 use super::super::disk::{Change, Contents, Disk, DiskLimits};
-use super::super::{
-    CopyMethod, Environment, Node, Otherwise, SwapModel, SwapOptions, declared_problem, new_node,
-};
+use super::super::{Environment, Node, Otherwise, SwapOptions, declared_problem};
 use super::rollback::new_version;
 use super::{INIT, Limits, Timeouts, puppet, script};
 use crate::guest::{Host, Level, Origin};
@@ -64,12 +62,10 @@ impl Environment for Storage {
 }
 
 /// A puppet whose disk is full with the keys `a` and `b`.
-fn start(model: SwapModel) -> Node<Storage> {
+fn start() -> Node<Storage> {
     let storage =
         Storage { contents: Contents::new(DiskLimits { bytes: 4, value_bytes: 2 }), ..Storage::default() };
-    let rules = (model, CopyMethod::Replay);
-    let mut node =
-        new_node(puppet(), storage, Limits::default(), Timeouts::default(), Vec::new(), rules).unwrap();
+    let mut node = Node::new(puppet(), storage, Limits::default(), Timeouts::default(), Vec::new()).unwrap();
     node.receive(0, &Envelope::parse(INIT.as_bytes()).unwrap()).unwrap();
     run(&mut node, r#"{"do":"disk_write","key":"a","value":"1"},{"do":"disk_write","key":"b","value":"2"}"#);
     assert_eq!(images(&mut node), ["a", "ab"]);
@@ -93,32 +89,29 @@ fn images(node: &mut Node<Storage>) -> Vec<String> {
 
 #[test]
 fn a_swap_commits_a_conversion_as_one_batch_and_then_syncs() {
-    let mut node = start(SwapModel::CURRENT);
+    let mut node = start();
     on_start(&mut node, 1, CONVERT);
     node.swap(0, &new_version(1), Otherwise::Refuse).unwrap();
     assert_eq!(images(&mut node), ["xy", "sync"]);
 }
 
 #[test]
-fn a_check_a_refusal_and_a_crash_write_nothing_except_in_model_5() {
-    for model in [SwapModel::CURRENT, SwapModel::Quiescing] {
-        for row @ (is_check, version, end) in
-            [(true, 1, ""), (false, 2, ""), (false, 1, r#",{"do":"fragile"}"#)]
-        {
-            let mut node = start(model);
-            on_start(&mut node, version, &format!("{CONVERT}{end}"));
-            node.swap_with(0, &new_version(1), Otherwise::Refuse, SwapOptions::default().check(is_check))
-                .unwrap();
-            assert_eq!(node.running_version(), puppet().version());
-            assert_eq!(images(&mut node).is_empty(), model == SwapModel::CURRENT, "{row:?}");
-        }
+fn a_check_a_refusal_and_a_crash_write_nothing() {
+    for row @ (is_check, version, end) in [(true, 1, ""), (false, 2, ""), (false, 1, r#",{"do":"fragile"}"#)]
+    {
+        let mut node = start();
+        on_start(&mut node, version, &format!("{CONVERT}{end}"));
+        node.swap_with(0, &new_version(1), Otherwise::Refuse, SwapOptions::default().check(is_check))
+            .unwrap();
+        assert_eq!(node.running_version(), puppet().version());
+        assert_eq!(images(&mut node), [""; 0], "{row:?}");
     }
 }
 
 #[test]
 fn a_rollback_writes_only_the_batch_of_a_version_that_takes_over() {
     for (version, expected) in [(1, &["xy", "sync"][..]), (2, &[])] {
-        let mut node = start(SwapModel::CURRENT);
+        let mut node = start();
         node.swap(0, &new_version(1), Otherwise::Refuse).unwrap();
         on_start(&mut node, version, CONVERT);
         run(&mut node, r#"{"do":"fragile","first":[{"do":"disk_write","key":"b"},{"do":"disk_sync"}]}"#);
@@ -130,7 +123,7 @@ fn a_rollback_writes_only_the_batch_of_a_version_that_takes_over() {
 #[test]
 fn a_successor_meets_the_limits_of_the_disk() {
     for (value, error) in [("3", "full"), ("333", "too-large")] {
-        let mut node = start(SwapModel::CURRENT);
+        let mut node = start();
         on_start(&mut node, 1, &json!({"do": "disk_write", "key": "c", "value": value}).to_string());
         node.swap(0, &new_version(1), Otherwise::Refuse).unwrap();
         assert!(
@@ -142,7 +135,7 @@ fn a_successor_meets_the_limits_of_the_disk() {
 
 #[test]
 fn a_scan_that_the_guest_could_not_hold_fails_before_it_is_copied() {
-    let mut node = start(SwapModel::CURRENT);
+    let mut node = start();
     node.core().memory_limit = 35;
     assert_eq!(node.core().disk_scan(b"", None, 1).unwrap().unwrap().len(), 1);
     assert!(node.core().disk_scan(b"", None, 2).unwrap_err().to_string().contains("--max-memory"));
@@ -150,7 +143,7 @@ fn a_scan_that_the_guest_could_not_hold_fails_before_it_is_copied() {
 
 #[test]
 fn a_declared_problem_lasts_until_it_is_withdrawn_or_its_instance_is_replaced() {
-    let mut node = start(SwapModel::CURRENT);
+    let mut node = start();
     for problem in [Some("one"), None, Some("two")] {
         node.core().send("operator", &json!({"type": "declare", "problem": problem}).to_string()).unwrap();
         assert_eq!(declared_problem(&mut node), problem);

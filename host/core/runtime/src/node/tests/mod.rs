@@ -11,7 +11,6 @@ mod disk;
 mod driver;
 mod expiry;
 mod inspect;
-mod models;
 mod recovery;
 mod rollback;
 mod swap;

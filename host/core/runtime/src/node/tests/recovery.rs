@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::super::{SwapEvent, SwapModel, SwapOptions};
+use super::super::{SwapEvent, SwapOptions};
 use super::cluster::{Cluster, version};
 
 const FORCED: SwapOptions =
@@ -10,7 +10,7 @@ const FORCED: SwapOptions =
 
 /// Returns a cluster of one node, which has handled one `add` and deposited it in the bank.
 fn counting(settings: &[(&str, &str)]) -> Cluster {
-    let mut cluster = Cluster::new(1, SwapModel::CURRENT, settings);
+    let mut cluster = Cluster::new(1, settings);
     assert_eq!(cluster.ask(json!({"type": "add"}))["type"], "ok");
     cluster.run_until(200);
     cluster
@@ -244,4 +244,20 @@ fn a_plugin_that_is_busy_after_load_is_compared_when_it_is_idle() {
     cluster.expect_swap('B');
     assert!(!cluster.nodes[0].environment().log.contains("not compared"));
     counting(&[("start", "busy-and-clears-count")]).expect_refusal('B', "`count` changes from 1 to 0");
+}
+
+#[test]
+fn a_rollback_that_would_repeat_a_one_way_message_is_refused() {
+    for start in ["notifies", "sleeps-and-notifies"] {
+        let mut cluster = Cluster::new(1, &[("start", start), ("crash", "notified")]);
+        cluster.run_until(200);
+        cluster.outputs.clear();
+        assert!(matches!(cluster.swap('B', SwapOptions::default()), SwapEvent::Swapped { .. }));
+        cluster.run_until(3000);
+        let context = format!("{start}: {:?}", cluster.events);
+        assert_eq!(cluster.nodes[0].running_version(), version('B').version(), "{context}");
+        assert!(cluster.nodes[0].degradation().is_some(), "{context}");
+        assert_eq!(cluster.outputs, ["notice"], "{context}");
+        assert_eq!(cluster.ask(json!({"type": "read"}))["type"], "ok", "{context}");
+    }
 }

@@ -1,7 +1,7 @@
 //! Rolling back a version that crashes during its probation.
 
-use super::super::{CopyMethod, Otherwise, SwapEvent, SwapModel, new_node};
-use super::{Driven, INIT, Limits, Plugin, Timeouts, World, load, puppet, puppet_file, script};
+use super::super::{Otherwise, SwapEvent};
+use super::{Driven, Plugin, load, puppet, puppet_file, script};
 
 /// Returns a patched copy of the puppet. Unlike the original, it panics on the `fragile` command.
 pub(super) fn new_version(number: u8) -> Plugin {
@@ -102,28 +102,6 @@ fn without_a_safe_way_back_the_node_is_degraded_and_says_why() {
         );
         node.script(r#"{"do":"send","dest":"n2","body":"{}"}"#);
         node.expect_sent("n2", "{}");
-    }
-}
-
-#[test]
-fn without_a_safe_way_back_the_node_ends_and_says_why_in_model_2() {
-    for (kept, reason) in [
-        (r#""version":2,"state":"new""#, "version 2 is not known"),
-        (r#""refuse":"no room""#, "cannot save its state: no room"),
-    ] {
-        let rules = (SwapModel::Verified, CopyMethod::InProcess);
-        let node =
-            new_node(puppet(), World::default(), Limits::default(), Timeouts::default(), Vec::new(), rules);
-        let mut node = Driven::from_node(node.unwrap());
-        node.say(INIT);
-        node.keep(r#""state":"old""#);
-        node.swap(&new_version(1), Otherwise::Refuse);
-        node.keep(kept);
-        node.sent.clear();
-        let trap = node.try_say(&script("c1", Some(7), CRASH)).unwrap_err();
-        assert!(trap.reason.contains("fragile; the node cannot roll back: "), "{}", trap.reason);
-        assert!(trap.reason.ends_with(reason), "{}", trap.reason);
-        assert!(node.sent.len() == 1 && node.sent[0].line.contains(r#""code":13"#), "{:?}", node.sent);
     }
 }
 

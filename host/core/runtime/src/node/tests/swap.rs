@@ -200,3 +200,22 @@ fn a_violated_invariant_is_named() {
     node.node.core().gate.withhold_calls(crate::node::core::Withholding::AllCalls);
     assert_eq!(super::super::check_swap_invariants(&mut node.node), Err("only a hold withholds calls"));
 }
+
+#[test]
+fn a_call_to_a_lossy_peer_is_awaited_beyond_the_first_hold() {
+    let call = |timeout_ms| format!(r#"{{"do":"call","dest":"n2","body":"{{}}","timeout_ms":{timeout_ms}}}"#);
+    let mut node = Driven::puppet();
+    // Call 1 times out, which marks n2 as lossy.
+    node.script(&call(20));
+    node.pass_ms(20);
+    // Calls 2 and 3 overlap, so one is open from the swap request until 100 ms after the first hold.
+    node.script(&call(60_000));
+    node.swap(puppet(), Otherwise::Refuse);
+    node.pass_ms(600);
+    node.script(&call(60_000));
+    node.say(&answer(2, r#""type":"ok""#));
+    node.pass_ms(700);
+    node.say(&answer(3, r#""type":"ok""#));
+    let swapped = node.node.take_swap().expect("the swap has an outcome").unwrap();
+    assert_eq!(swapped.waited_ns / super::NANOS_PER_MILLI, 1300);
+}

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
-use super::super::{SwapEvent, SwapModel};
+use super::super::SwapEvent;
 use super::cluster::Cluster;
 
 const NODES: usize = 2;
@@ -18,6 +18,8 @@ const END_MS: u64 = 2500;
 /// What happened to the swaps of a sweep.
 #[derive(Debug, Default)]
 struct Tally {
+    /// The mistake in the start hook of the plugin, if any.
+    mistake: &'static str,
     runs: usize,
     requested: usize,
     completed: usize,
@@ -28,8 +30,8 @@ struct Tally {
 }
 
 /// Returns a cluster with its client requests scheduled, and the ID and the body of each request.
-fn loaded(model: SwapModel, crash: &str, has_outage: bool) -> (Cluster, Vec<(u64, Value)>) {
-    let mut cluster = Cluster::new(NODES, model, &[("crash", crash)]);
+fn loaded(settings: &[(&str, &str)], has_outage: bool) -> (Cluster, Vec<(u64, Value)>) {
+    let mut cluster = Cluster::new(NODES, settings);
     cluster.outage_ms = if has_outage { 70..130 } else { 0..0 };
     let transfer = |through| json!({"type": "transfer", "through": through});
     let [add, forward, read] = ["add", "forward", "read"].map(|kind| json!({"type": kind}));
@@ -56,7 +58,7 @@ fn loaded(model: SwapModel, crash: &str, has_outage: bool) -> (Cluster, Vec<(u64
 
 /// Returns the times of all events in a run whose first `swapped` nodes are swapped at 1 ms.
 fn instants(has_outage: bool, swapped: usize) -> BTreeSet<u64> {
-    let (mut cluster, _) = loaded(SwapModel::CURRENT, "", has_outage);
+    let (mut cluster, _) = loaded(&[], has_outage);
     (0..swapped).for_each(|node| cluster.swap_at(1, node, 'B'));
     cluster.run_until(LOAD_MS);
     cluster.instants
@@ -103,8 +105,8 @@ fn check(cluster: &mut Cluster, requests: &[(u64, Value)], may_fail: bool) -> Re
 impl Tally {
     /// Runs one test, which swaps the first `nodes` nodes to version B at `at_ms`. `crash` selects where that
     /// version crashes.
-    fn run(&mut self, model: SwapModel, at_ms: u64, nodes: usize, crash: &str, has_outage: bool) {
-        let (mut cluster, requests) = loaded(model, crash, has_outage);
+    fn run(&mut self, at_ms: u64, nodes: usize, crash: &str, has_outage: bool) {
+        let (mut cluster, requests) = loaded(&[("crash", crash), ("start", self.mistake)], has_outage);
         (0..nodes).for_each(|node| cluster.swap_at(at_ms, node, 'B'));
         if let Err(violation) = check(&mut cluster, &requests, has_outage || !crash.is_empty()) {
             self.violations
@@ -122,10 +124,10 @@ impl Tally {
     }
 }
 
-fn swap_at_every_instant(model: SwapModel, has_outage: bool) -> Tally {
-    let mut tally = Tally::default();
+fn swap_at_every_instant(mistake: &'static str, has_outage: bool) -> Tally {
+    let mut tally = Tally { mistake, ..Tally::default() };
     for at_ms in instants(has_outage, 0) {
-        [1, NODES].into_iter().for_each(|nodes| tally.run(model, at_ms, nodes, "", has_outage));
+        [1, NODES].into_iter().for_each(|nodes| tally.run(at_ms, nodes, "", has_outage));
     }
     println!("{tally:?}");
     tally
@@ -134,15 +136,15 @@ fn swap_at_every_instant(model: SwapModel, has_outage: bool) -> Tally {
 #[test]
 fn a_swap_at_any_instant_changes_only_timing() {
     for has_outage in [false, true] {
-        let tally = swap_at_every_instant(SwapModel::CURRENT, has_outage);
+        let tally = swap_at_every_instant("", has_outage);
         assert_eq!(tally.violations, [""; 0]);
         assert_eq!((tally.completed, tally.refused), (tally.requested, 0));
     }
 }
 
 #[test]
-fn without_the_drain_the_sweep_finds_a_doubled_deposit() {
-    let tally = swap_at_every_instant(SwapModel::Verified, false);
+fn the_sweep_finds_a_deposit_that_the_start_hook_doubles() {
+    let tally = swap_at_every_instant("deposits", false);
     assert!(tally.violations.iter().any(|violation| violation.contains("the bank has")), "{tally:?}");
 }
 
@@ -151,7 +153,7 @@ fn a_crash_at_any_instant_costs_no_state() {
     for has_outage in [false, true] {
         let mut tally = Tally::default();
         for crash_ms in instants(has_outage, NODES).split_off(&2) {
-            tally.run(SwapModel::CURRENT, 1, NODES, &crash_ms.to_string(), has_outage);
+            tally.run(1, NODES, &crash_ms.to_string(), has_outage);
         }
         println!("{tally:?}");
         assert_eq!(tally.violations, [""; 0]);

@@ -55,12 +55,9 @@ impl fmt::Display for Loss {
 }
 
 /// Returns the parts of `before` that `after` lacks, or `None` if either is not JSON.
-///
-/// `uses_shapes` is false only for stored schedules of swap model 2. That model ignores the [`CHANGES`]
-/// prefix, and can match only about a thousand records that have both moved and gained a field.
-pub fn losses(before: &[u8], after: &[u8], uses_shapes: bool) -> Option<Vec<Loss>> {
+pub fn losses(before: &[u8], after: &[u8]) -> Option<Vec<Loss>> {
     let parse = |bytes| serde_json::from_slice::<&RawValue>(bytes).ok().map(RawValue::get);
-    Some(Comparison::of(parse(before)?, parse(after)?, 0, uses_shapes))
+    Some(Comparison::of(parse(before)?, parse(after)?, 0))
 }
 
 /// One level of a JSON value. Members stay text until they are needed.
@@ -198,12 +195,11 @@ struct Comparison<'a> {
     displaced: Vec<(Loss, &'a str)>,
     /// Values at paths that only the second state has.
     added: Vec<&'a str>,
-    uses_shapes: bool,
 }
 
 impl<'a> Comparison<'a> {
-    fn of(before: &'a str, after: &'a str, depth: usize, uses_shapes: bool) -> Vec<Loss> {
-        let mut comparison = Comparison { uses_shapes, ..Comparison::default() };
+    fn of(before: &'a str, after: &'a str, depth: usize) -> Vec<Loss> {
+        let mut comparison = Comparison::default();
         comparison.compare("", before, after, depth);
         let Comparison { mut losses, displaced, added, .. } = comparison;
         let mut available = FxHashMap::<u64, usize>::default();
@@ -266,9 +262,9 @@ impl<'a> Comparison<'a> {
         for (key, value) in fields {
             match others.remove(&key) {
                 Some(other) if other == value => {}
-                _ if self.uses_shapes && key.starts_with(CHANGES) => {}
+                _ if key.starts_with(CHANGES) => {}
                 // The new version may have added the prefix that exempts this field.
-                None if self.uses_shapes && others.remove(&format!("{CHANGES}{key}")).is_some() => {}
+                None if others.remove(&format!("{CHANGES}{key}")).is_some() => {}
                 Some(other) => self.compare(&format!("{path}.{key}"), value, other, depth + 1),
                 None => self.displaced.push((dropped(format!("{path}.{key}"), value), value)),
             }
@@ -277,24 +273,20 @@ impl<'a> Comparison<'a> {
     }
 
     fn compare_arrays(&mut self, path: &str, items: &[&'a str], others: &[&'a str], depth: usize) {
-        let uses_shapes = self.uses_shapes;
-        let losses_of = |item, other| Comparison::of(item, other, depth + 1, uses_shapes);
+        let losses_of = |item, other| Comparison::of(item, other, depth + 1);
         let contains = |item, other| losses_of(item, other).is_empty();
         let is_in_place = |index: usize| items.get(index).is_some_and(|item| others.get(index) == Some(item));
         // The elements of each array that have no counterpart yet.
         let mut unmatched: Vec<usize> = (0..items.len()).filter(|index| !is_in_place(*index)).collect();
         let mut unused: BTreeSet<usize> = (0..others.len()).filter(|index| !is_in_place(*index)).collect();
-        if uses_shapes {
-            // First pair the elements with identical text. That is cheap, and handles a reordered hash set.
-            remove_pairs((items, &mut unmatched), (others, &mut unused), |text| text);
-        }
+        // First pair the elements with identical text. That is cheap, and handles a reordered hash set.
+        remove_pairs((items, &mut unmatched), (others, &mut unused), |text| text);
         // Then pair by fingerprint. It ignores the keys that only the second array has, so elements that have
         // gained a field still match.
         let mut shape = Shape::default();
-        unmatched.iter().filter(|_| uses_shapes).for_each(|index| shape.add(items[*index], depth + 1));
-        let shape = uses_shapes.then_some(&shape);
+        unmatched.iter().for_each(|index| shape.add(items[*index], depth + 1));
         remove_pairs((items, &mut unmatched), (others, &mut unused), |text| {
-            fingerprint(text, depth + 1, shape)
+            fingerprint(text, depth + 1, Some(&shape))
         });
         let mut budget = MAX_SEARCH;
         // An element that has changed in another way is usually at the same index.
@@ -346,7 +338,7 @@ mod tests {
     use super::losses;
 
     fn lost(before: &str, after: &str) -> Vec<String> {
-        losses(before.as_bytes(), after.as_bytes(), true).unwrap().iter().map(ToString::to_string).collect()
+        losses(before.as_bytes(), after.as_bytes()).unwrap().iter().map(ToString::to_string).collect()
     }
 
     #[test]
@@ -414,7 +406,7 @@ mod tests {
             ("0", "1", false),
             ("null", "1", false),
         ] {
-            let found = losses(before.as_bytes(), after.as_bytes(), true).unwrap();
+            let found = losses(before.as_bytes(), after.as_bytes()).unwrap();
             assert!(matches!(&found[..], [loss] if loss.is_erasure == is_erasure), "{before} to {after}");
         }
     }

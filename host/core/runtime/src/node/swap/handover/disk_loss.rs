@@ -52,7 +52,7 @@ fn missing<E: Environment>(
     // The incoming version loads the other's state, so that both states have one format.
     let converted = runner.restored_state(incoming, states.0, false);
     let (expected, after) = (converted.as_ref().unwrap_or(states.0), states.1);
-    let Difference::Losses(mut losses) = difference(expected, after, true) else {
+    let Difference::Losses(mut losses) = difference(expected, after) else {
         let is_shorter = after.bytes.len() < expected.bytes.len() && has_unread;
         return is_shorter.then(|| "the state is shorter".to_owned());
     };

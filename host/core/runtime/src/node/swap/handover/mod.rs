@@ -20,7 +20,7 @@ use serde::{Deserialize, Serialize};
 use self::restart::SwapKind;
 use super::lost_work::forecast::Changes;
 use super::outcome::Handover;
-use super::saving::{Query, SaveResult};
+use super::saving::SaveResult;
 use crate::guest::{Guest, Level, Plugin, Saved};
 use crate::node::core::{Gate, Outstanding};
 use crate::node::outbox::Mark;
@@ -30,8 +30,7 @@ use crate::node::runner::recording::Recording;
 use crate::node::runner::standby::Standby;
 use crate::node::runner::startup::{Startup, Step};
 use crate::node::swap::history::History;
-use crate::node::swap::model::Rules;
-use crate::node::{Environment, Event};
+use crate::node::{Environment, Event, Node};
 
 pub(super) const REPEATED_WRITE: &str = "the new plugin repeats a write of its `init` to a key-value service, which would overwrite later \
     values. Write the key only if it is missing";
@@ -160,8 +159,22 @@ pub(super) struct Checkpoint {
     tape: Option<Box<Tape>>,
 }
 
-/// Replaces the guest with a verified instance of `plugin`, or leaves it as it is.
-pub(super) fn replace_guest<E: Environment>(
+/// Replaces the guest with a verified instance of `plugin`, or leaves it as it is. The caller must then update
+/// the swapper's state.
+pub(super) fn hand_over<E: Environment>(
+    node: &mut Node<E>,
+    plugin: &Plugin,
+    initial: InitialState,
+    direction: Direction,
+    on_loss: OnLoss,
+) -> Result<Installation, Refusal> {
+    let (fallbacks, due_changes) = (node.swapper.fallbacks(), &node.swapper.wait().comparison.changes);
+    let criteria = Criteria { direction, on_loss, kind: node.swapper.kind(), fallbacks, due_changes };
+    replace_guest(&mut node.runner, &mut node.history, plugin, initial, criteria)
+        .inspect_err(|_| node.swapper.reports.has_rejected_state = true)
+}
+
+fn replace_guest<E: Environment>(
     runner: &mut Runner<E>,
     history: &mut History,
     plugin: &Plugin,
@@ -178,15 +191,14 @@ pub(super) fn replace_guest<E: Environment>(
     };
     let mut remark = None;
     loop {
-        let (mut successor, checkpoint) =
-            begin_instance(runner, history.rules, plugin, false).map_err(Refusal::failure)?;
+        let (mut successor, checkpoint) = begin_instance(runner, plugin, false).map_err(Refusal::failure)?;
         let mut startup = Startup::new(remark.is_none() && plugin.has_handover());
         startup.is_on_probation =
             matches!(criteria.direction, Direction::Forward | Direction::Check) && !runner.runs(plugin);
         let mut variables = None;
         let resaved = start(runner, &mut successor, saved, &mut startup).and_then(|report| {
             variables = report;
-            save_again(&mut successor, Guest::snapshot)
+            save_again(&mut successor)
         });
         // Return the host to the old guest, because the checks below borrow it from there for their
         // temporary instances.
@@ -195,7 +207,7 @@ pub(super) fn replace_guest<E: Environment>(
             startup.init_problem = start_checks::revived_by_init(runner, plugin, saved, resaved);
         }
         if let Some(problem) = startup.init_problem.take() {
-            discard_instance(runner, checkpoint).map_err(Refusal::failure)?;
+            discard_instance(runner, checkpoint);
             remark = Some(format!(
                 "`init` was skipped, so new fields and variables outside the state lack its values: {problem}"
             ));
@@ -205,15 +217,8 @@ pub(super) fn replace_guest<E: Environment>(
             // A version that resumes gets the disk as it left it.
             let disk = (criteria.direction != Direction::Resume)
                 .then(|| restart::check_restart(runner, history, plugin, criteria.kind, resaved.as_ref()));
-            let state = start_checks::check_start(
-                runner,
-                history.rules,
-                plugin,
-                saved,
-                resaved.as_ref(),
-                &startup,
-                criteria,
-            );
+            let state =
+                start_checks::check_start(runner, plugin, saved, resaved.as_ref(), &startup, criteria);
             match (disk.unwrap_or(Ok(None)), state) {
                 (Ok(disk), Ok(state)) => Ok((join(state, disk), resaved)),
                 // Name both losses, so that one forced swap can accept them.
@@ -225,10 +230,13 @@ pub(super) fn replace_guest<E: Environment>(
         });
         let (warning, resaved) = match checked {
             Ok(checked) => checked,
-            Err(refusal) => return Err(discard_for(runner, refusal, checkpoint)),
+            Err(refusal) => {
+                discard_instance(runner, checkpoint);
+                return Err(refusal);
+            }
         };
         if criteria.direction == Direction::Check {
-            discard_instance(runner, checkpoint).map_err(Refusal::failure)?;
+            discard_instance(runner, checkpoint);
             let has_excused = resaved.is_none_or(|resaved| verification::differs(saved, &resaved));
             return Ok(Installation { state: migrated(saved), warning, remark, has_excused });
         }
@@ -273,12 +281,12 @@ fn replace_without_state<E: Environment>(
     initial: InitialState,
 ) -> Result<Installation, Refusal> {
     let is_running = matches!(initial, InitialState::Fresh);
-    let (mut successor, checkpoint) =
-        begin_instance(runner, history.rules, plugin, is_running).map_err(Refusal::failure)?;
+    let (mut successor, checkpoint) = begin_instance(runner, plugin, is_running).map_err(Refusal::failure)?;
     let started = if is_running { runner.run_step(&mut successor, &Step::Init, None) } else { Ok(()) };
     let successor = successor.lend_host(&mut runner.guest);
     if let Err(reason) = started {
-        return Err(discard_for(runner, Refusal::failure(reason), checkpoint));
+        discard_instance(runner, checkpoint);
+        return Err(Refusal::failure(reason));
     }
     runner.note_init();
     let successor = Successor { plugin, instance: successor, steps: vec![Step::Init] };
@@ -305,11 +313,7 @@ pub(super) fn install<E: Environment>(
     // be early, and its calls would time out before they are sent.
     host.core.calls.postpone_since(&checkpoint.outstanding.calls, pause_ns);
     let has_run_init = steps.iter().any(|it| matches!(it, Step::Init | Step::Prepare { with_init: true }));
-    if !has_run_init
-        && host.core.gate.disk_format.is_none()
-        && history.rules.needs_disk_evidence
-        && plugin.has_disk()
-    {
+    if !has_run_init && host.core.gate.disk_format.is_none() && plugin.has_disk() {
         runner.core().gate.disk_format = runner.declared_format(plugin);
     }
     let host = runner.guest.host();
@@ -328,7 +332,7 @@ pub(super) fn install<E: Environment>(
         tape.commit();
     }
     runner.standby = Standby::after_pause(pause_ns);
-    runner.recording = history.rules.is_verified.then(|| Box::new(Recording::new(start, steps)));
+    runner.recording = Some(Box::new(Recording::new(start, steps)));
     state
 }
 
@@ -351,16 +355,14 @@ pub(super) fn continue_with<E: Environment>(
 /// requests, calls or timers.
 pub(super) fn begin_instance<E: Environment>(
     runner: &mut Runner<E>,
-    rules: Rules,
     plugin: &Plugin,
     is_cold: bool,
 ) -> Result<(Guest<Recorder<E>>, Checkpoint), String> {
     let host = runner.guest.host();
-    let tape = rules.is_verified.then(Box::default);
     let checkpoint = Checkpoint {
         mark: host.core.begin_event(),
         outstanding: if is_cold { host.core.take_outstanding() } else { host.core.outstanding() },
-        tape: std::mem::replace(&mut host.tape, tape),
+        tape: host.tape.replace(Box::default()),
         gate: std::mem::take(&mut host.core.gate),
     };
     host.core.forget_predecessor(&checkpoint.gate);
@@ -368,38 +370,19 @@ pub(super) fn begin_instance<E: Environment>(
     match runner.guest.successor(plugin) {
         Ok(instance) => Ok((instance, checkpoint)),
         Err(trap) => {
-            // The undo cannot fail, because the instance has not written to the disk.
-            let _ = discard_instance(runner, checkpoint);
+            discard_instance(runner, checkpoint);
             Err(format!("the new plugin cannot start: {trap}"))
         }
     }
 }
 
-/// Drops the effects since the checkpoint. Only swap models 2 to 5 can fail here, if they cannot restore
-/// the disk.
-pub(super) fn discard_instance<E: Environment>(
-    runner: &mut Runner<E>,
-    checkpoint: Checkpoint,
-) -> Result<(), String> {
+/// Drops the effects since the checkpoint.
+pub(super) fn discard_instance<E: Environment>(runner: &mut Runner<E>, checkpoint: Checkpoint) {
     let host = runner.guest.host();
     let effects = std::mem::replace(&mut host.tape, checkpoint.tape).map(|tape| tape.undo);
-    let undone = host.core.undo(effects.unwrap_or_default());
+    host.core.undo(effects.unwrap_or_default());
     host.core.restore(checkpoint.mark, checkpoint.outstanding);
     host.core.gate = checkpoint.gate;
-    undone
-}
-
-pub(super) fn discard_for<E: Environment>(
-    runner: &mut Runner<E>,
-    refusal: Refusal,
-    checkpoint: Checkpoint,
-) -> Refusal {
-    match discard_instance(runner, checkpoint) {
-        Ok(()) => refusal,
-        Err(failure) => {
-            Refusal::failure(format!("{}; its disk writes remain, because {failure}", refusal.reason))
-        }
-    }
 }
 
 pub(super) fn join(warning: Option<String>, other: Option<String>) -> Option<String> {
@@ -411,11 +394,8 @@ pub(super) fn migrated(saved: &Saved) -> Handover {
 }
 
 /// The state of an instance that has just loaded one, or `None` if it is busy.
-pub(super) fn save_again<E: Environment>(
-    instance: &mut Guest<Recorder<E>>,
-    save: Query<E, SaveResult>,
-) -> SaveResult {
-    let saved = save(instance).unwrap_or_else(|trap| Err(format!("`save` crashed: {trap}")));
+fn save_again<E: Environment>(instance: &mut Guest<Recorder<E>>) -> SaveResult {
+    let saved = instance.snapshot().unwrap_or_else(|trap| Err(format!("`save` crashed: {trap}")));
     saved.map_err(|reason| format!("the new plugin cannot save the state that it loaded: {reason}"))
 }
 

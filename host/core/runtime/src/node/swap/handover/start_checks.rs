@@ -13,14 +13,13 @@ use crate::node::runner::Runner;
 use crate::node::runner::copies::snapshot;
 use crate::node::runner::startup::Startup;
 use crate::node::swap::lost_work::forecast::{self, Changes, Forecast, STEPS, container};
-use crate::node::swap::model::Rules;
 
 /// A time so early that nothing in a state has expired yet. It is not zero, because Go treats zero as a
 /// broken clock.
 const LONG_AGO: VirtualWorld = VirtualWorld { now_ns: 1, wall_clock_ns: 1_000_000_000, seed: 0 };
 
 pub fn lost(before: &Saved, after: &Saved) -> Vec<Loss> {
-    losses(&before.bytes, &after.bytes, true).unwrap_or_default()
+    losses(&before.bytes, &after.bytes).unwrap_or_default()
 }
 
 pub fn lost_paths(before: &Saved, after: &Saved) -> FxHashSet<String> {
@@ -31,7 +30,6 @@ pub fn lost_paths(before: &Saved, after: &Saved) -> FxHashSet<String> {
 /// accepted a loss, or if a conversion has left the state empty.
 pub(super) fn check_start<E: Environment>(
     runner: &mut Runner<E>,
-    rules: Rules,
     incoming: &Plugin,
     saved: &Saved,
     resaved: Option<&Saved>,
@@ -49,7 +47,7 @@ pub(super) fn check_start<E: Environment>(
     let mut verdict = verification::verify(runner, &verification, resaved);
     if let (Err(_), Some(started)) = (&verdict, resaved) {
         verification.exempt =
-            harmless_changes(runner, rules, incoming, saved, started, startup, criteria.due_changes);
+            harmless_changes(runner, incoming, saved, started, startup, criteria.due_changes);
         verdict = if verification.exempt.is_empty() {
             verdict
         } else {
@@ -73,7 +71,6 @@ pub(super) fn check_start<E: Environment>(
 /// for example by expiring a lease.
 fn harmless_changes<E: Environment>(
     runner: &mut Runner<E>,
-    rules: Rules,
     incoming: &Plugin,
     saved: &Saved,
     started: &Saved,
@@ -101,10 +98,8 @@ fn harmless_changes<E: Environment>(
         .with_fresh(incoming, snapshot)
         .map(|initial| lost_paths(started, &initial))
         .unwrap_or_default();
-    let first_tick =
-        rules.examines_first_tick.then(|| first_tick::first_tick(runner, incoming, saved, started));
-    let has_passed_on = first_tick.as_ref().map_or(startup.has_sent, |tick| tick.is_working)
-        || lost(started, saved).iter().any(|gain| !gain.was_blank);
+    let first_tick = first_tick::first_tick(runner, incoming, saved, started);
+    let has_passed_on = first_tick.is_working || lost(started, saved).iter().any(|gain| !gain.was_blank);
     let is_harmless = |loss: &Loss| {
         let has_expired = lost_without_expiry.as_ref().map(|paths| !paths.contains(&loss.path));
         let by_running = due_changes.get(container(&loss.path));
@@ -116,7 +111,7 @@ fn harmless_changes<E: Environment>(
         let has_advanced = incoming.has_handover()
             && loss.is_replacement()
             && (loss.was_blank || not_initial.contains(&loss.path));
-        let is_put_back = first_tick.as_ref().is_some_and(|tick| tick.puts_back(loss));
+        let is_put_back = first_tick.puts_back(loss);
         has_expired == Some(true) || is_processed || is_early || has_advanced || is_put_back
     };
     found.into_iter().filter(is_harmless).map(|loss| loss.path).collect()
@@ -175,7 +170,7 @@ fn emptied_by_conversion<E: Environment>(
     converted: &Saved,
 ) -> Option<String> {
     let outgoing = Some(runner.plugin.clone()).filter(|_| converted.version != saved.version)?;
-    let kept = losses(&converted.bytes, &runner.with_fresh(incoming, snapshot)?.bytes, true)?;
+    let kept = losses(&converted.bytes, &runner.with_fresh(incoming, snapshot)?.bytes)?;
     // A key that the initial state lacks is data, as in Go's `map[K]struct{}`.
     if kept.iter().any(|it| it.is_dropped || !it.was_blank) {
         return None;

@@ -40,11 +40,11 @@ impl Difference {
     }
 }
 
-pub fn difference(before: &Saved, after: &Saved, uses_shapes: bool) -> Difference {
+pub fn difference(before: &Saved, after: &Saved) -> Difference {
     if before == after {
         return Difference::None;
     }
-    match losses(&before.bytes, &after.bytes, uses_shapes) {
+    match losses(&before.bytes, &after.bytes) {
         Some(losses) if losses.is_empty() => Difference::None,
         Some(losses) => Difference::Losses(losses),
         // A binary format may append new fields, so a state that extends the old bytes has lost nothing.
@@ -56,7 +56,7 @@ pub fn difference(before: &Saved, after: &Saved, uses_shapes: bool) -> Differenc
 /// Whether a comparison of these states finds a difference, which it then refuses or excuses.
 pub fn differs(saved: &Saved, resaved: &Saved) -> bool {
     saved.version == resaved.version
-        && match difference(saved, resaved, true) {
+        && match difference(saved, resaved) {
             Difference::None => false,
             Difference::Losses(_) => true,
             Difference::Bytes => !is_permutation(&saved.bytes, &resaved.bytes),
@@ -115,7 +115,7 @@ fn compare<E: Environment>(
     resaved: &Saved,
 ) -> Result<(), String> {
     let Verification { incoming, saved, has_sent, criteria, reload, ref exempt } = *verification;
-    let difference = |after: &Saved| match difference(saved, after, true) {
+    let difference = |after: &Saved| match difference(saved, after) {
         Difference::Losses(found) => {
             Difference::Losses(found.into_iter().filter(|loss| !exempt.contains(&loss.path)).collect())
         }
@@ -190,8 +190,7 @@ impl Control {
         if !lost.is_empty() {
             return Err(loss_message(&lost, direction));
         }
-        let from_initial =
-            self.initial.as_ref().and_then(|initial| losses(&after.bytes, &initial.bytes, true));
+        let from_initial = self.initial.as_ref().and_then(|initial| losses(&after.bytes, &initial.bytes));
         let changed = from_initial.map(Departures::from_iter);
         let is_initial = |path: &str| changed.as_ref().is_some_and(|it| it.around(path).next().is_none());
         // A loop that sends during the start may also raise a counter from zero, and clear the flag or the

@@ -220,7 +220,7 @@ pub fn changes(before: &Saved, after: &Saved) -> Changes {
     if before == after {
         return changes;
     }
-    let Some((lost, gained)) = losses(before, after, true).zip(losses(after, before, true)) else {
+    let Some((lost, gained)) = losses(before, after).zip(losses(after, before)) else {
         return (!is_permutation(before, after)).then(Default::default).into_iter().collect();
     };
     for loss in lost {

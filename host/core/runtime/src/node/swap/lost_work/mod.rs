@@ -192,7 +192,7 @@ fn lost_tasks<E: Environment>(
     reloaded: &Forecast,
 ) -> Option<LostWork> {
     let (own, crashed) = (&running.forecast, running.crashed);
-    if !runner.guest.lists_tasks() {
+    if !runner.guest.has_handover() {
         return (own.keeps_timers && !reloaded.keeps_timers).then_some(LostWork::EndlessTasks);
     }
     // The guest still lists the calls and timers of a crashed handler. They are not lost work, because

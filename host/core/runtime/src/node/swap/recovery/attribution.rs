@@ -9,10 +9,9 @@ use crate::node::runner::Runner;
 use crate::node::runner::copies::Instance;
 use crate::node::runner::recorded_outcomes::RecordedOutcomes;
 use crate::node::swap::lost_work::forecast::{Forecast, STEPS};
-use crate::node::swap::model::Rules;
-use crate::node::swap::saving::SaveOutcome;
+use crate::node::swap::reports;
+use crate::node::swap::saving::{self, SaveOutcome};
 use crate::node::swap::state::Health;
-use crate::node::swap::{dispatch, reports};
 use crate::node::{Environment, Event, Node};
 
 /// The limit on exceptions that the previous version raises too, each of which costs a replay. After this
@@ -95,25 +94,19 @@ fn reproduction<'a, E: Environment>(
     event: &Event<'_>,
 ) -> Result<Option<Reproduction<'a>>, Trap> {
     if event.wakeup().is_some() {
-        return Ok(reproduction_of_task(
-            &mut node.runner,
-            node.history.rules,
-            trap,
-            &event.clone().into_owned(),
-        ));
+        return Ok(reproduction_of_task(&mut node.runner, trap, &event.clone().into_owned()));
     }
-    let SaveOutcome::Saved(state) = dispatch::save(node)? else { return Ok(None) };
+    let SaveOutcome::Saved(state) = saving::save(node)? else { return Ok(None) };
     let message = Some(event.clone().into_owned());
     Ok(Some(Reproduction { state, message, outcomes: RecordedOutcomes::default(), later_trap: None }))
 }
 
 fn reproduction_of_task<'a, E: Environment>(
     runner: &mut Runner<E>,
-    rules: Rules,
     trap: &'a Trap,
     last: &Event<'static>,
 ) -> Option<Reproduction<'a>> {
-    let causes = crashed::causes(runner, rules)?;
+    let causes = crashed::causes(runner)?;
     let mut chain = BTreeMap::from([(causes.events.len(), last)]);
     chain.extend(causes.ancestors(last).into_iter().take(MAX_EVENTS).map(|it| (it, &causes.events[it])));
     let (&oldest, &root) = chain.first_key_value()?;

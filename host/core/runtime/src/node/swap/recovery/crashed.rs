@@ -15,7 +15,6 @@ use crate::node::runner::copies::snapshot;
 use crate::node::runner::recording::Recording;
 use crate::node::runner::standby::{Replica, Standby};
 use crate::node::swap::lost_work::forecast::{self, changes};
-use crate::node::swap::model::Rules;
 use crate::node::swap::wait::open_jobs;
 use crate::node::{Environment, Event};
 
@@ -125,7 +124,7 @@ pub(in crate::node::swap) struct Causes<'a> {
 }
 
 impl<'a> Causes<'a> {
-    fn new(plugin: &Plugin, rules: Rules, recording: &'a Recording, imports: &'a [Import]) -> Causes<'a> {
+    fn new(plugin: &Plugin, recording: &'a Recording, imports: &'a [Import]) -> Causes<'a> {
         let mut of_wakeups = HashMap::new();
         for (index, range) in recording.imports.iter().enumerate() {
             // A timer that only wakes Go's runtime belongs to no task, whichever event set it.
@@ -137,8 +136,7 @@ impl<'a> Causes<'a> {
             of_wakeups.extend(own.filter_map(|import| Some((import.wakeup()?, (index, import)))));
         }
         let started = recording.imports.first().map_or(imports.len(), |first| first.start);
-        let of_start = if rules.counts_all_effects { &imports[..started] } else { &[] };
-        Causes { events: &recording.events, of_start, of_wakeups }
+        Causes { events: &recording.events, of_start: &imports[..started], of_wakeups }
     }
 
     /// The index of the event that started a call or a timer.
@@ -195,23 +193,22 @@ impl<'a> Causes<'a> {
     }
 }
 
-pub fn causes<E: Environment>(runner: &mut Runner<E>, rules: Rules) -> Option<Causes<'_>> {
+pub fn causes<E: Environment>(runner: &mut Runner<E>) -> Option<Causes<'_>> {
     let imports = &runner.guest.host().tape.as_ref()?.imports;
-    Some(Causes::new(&runner.plugin, rules, runner.recording.as_ref()?, imports))
+    Some(Causes::new(&runner.plugin, runner.recording.as_ref()?, imports))
 }
 
 /// Makes sure that nothing wakes the task that waits for `event`, and fails its request.
 pub fn stop_task<E: Environment>(
     runner: &mut Runner<E>,
-    rules: Rules,
     event: Event<'static>,
     work: &[Work],
 ) -> Option<CrashedTask> {
-    let ended = rules.spares_healthy_work.then(|| open_jobs::jobs_ended_by(runner, &event)).flatten();
+    let ended = open_jobs::jobs_ended_by(runner, &event);
     let Recorder { core, tape } = runner.guest.host();
     let (recording, imports) = (runner.recording.as_ref()?, &tape.as_ref()?.imports);
     let imports_of = |index: &usize| &imports[recording.imports[*index].clone()];
-    let causes = Causes::new(&runner.plugin, rules, recording, imports);
+    let causes = Causes::new(&runner.plugin, recording, imports);
     let ancestors = causes.ancestors(&event);
     let root = ancestors.last().map(|root| &causes.events[*root]);
     let request = root.and_then(Event::request).filter(|request| core.is_unanswered(*request));
@@ -245,12 +242,12 @@ pub fn stop_task<E: Environment>(
     let is_first_job = outcomes.len() > ancestors.len();
     let mut own_imports =
         own.iter().flat_map(imports_of).chain(causes.of_start.iter().filter(|_| is_first_job));
-    let has_output = rules.counts_all_effects && own_imports.any(|it| it.kind == Kind::Output);
+    let has_output = own_imports.any(|it| it.kind == Kind::Output);
     // The task's job began in the last event of its chain that began any.
     let start = causes.import(root.unwrap_or(&event)).map(|_| causes.of_start);
     let (mut steps, jobs) = (ancestors.iter().map(imports_of).chain(start), &core.calls.jobs);
     // During an outage, a healthy job may retry for as long as a copy runs.
-    let is_testable = rules.spares_healthy_work && !core.calls.has_unreachable(core.now_ns);
+    let is_testable = !core.calls.has_unreachable(core.now_ns);
     let suspects = steps.find(|it| is_testable && !jobs.begun_by(it).is_empty()).map(|it| match &ended {
         Some(ended) => Vec::from_iter(jobs.begun_by(it).into_iter().filter(|job| ended.contains(job))),
         None => Vec::from_iter(jobs.begun_before(it, &wakeups, &others)),
@@ -263,7 +260,7 @@ pub fn stop_task<E: Environment>(
     let has_failed = chain().take(2).any(is_failure);
     let may_have_failed = ancestors.is_empty() && core.calls.has_unreachable(core.now_ns);
     let has_changed = may_change_state(runner, if request.is_some() { &related } else { &own })
-        || rules.counts_all_effects && is_first_job && has_start_changed_state(runner);
+        || is_first_job && has_start_changed_state(runner);
     let evidence = [
         has_changed.then_some(Evidence::ChangedState),
         has_written.then_some(Evidence::WroteToService),
@@ -283,7 +280,6 @@ pub fn stop_task<E: Environment>(
 /// in the state.
 pub fn may_show_half_update<E: Environment>(
     runner: &mut Runner<E>,
-    rules: Rules,
     tasks: &[CrashedTask],
     requests: &BTreeSet<u64>,
 ) -> bool {
@@ -293,7 +289,7 @@ pub fn may_show_half_update<E: Environment>(
     if requests.is_empty() {
         return false;
     }
-    let Some(causes) = causes(runner, rules) else { return true };
+    let Some(causes) = causes(runner) else { return true };
     let is_request = |event: &Event<'_>| event.request().is_some_and(|request| requests.contains(&request));
     let is_poll = |event: &Event<'_>| matches!(event, Event::Timer(_)) && causes.of(event).is_none();
     let events = causes.events.iter().enumerate().skip_while(|(_, event)| !is_request(event));

@@ -7,14 +7,14 @@ use super::crashed::Risk;
 use super::{probation, rollback};
 use crate::guest::{Level, Plugin, Saved, Trap};
 use crate::node::swap::attempt::Attempt;
-use crate::node::swap::handover::{Direction, InitialState, OnLoss};
+use crate::node::swap::handover::{self, Direction, InitialState, OnLoss};
 use crate::node::swap::saving::{self, SaveOutcome};
 use crate::node::swap::state::{Contact, Health, Retry};
 use crate::node::swap::wait::obstacle::Obstacle;
 use crate::node::swap::wait::readiness::Assessment;
 use crate::node::swap::wait::schedule::Occasion;
 use crate::node::swap::wait::{hold, readiness};
-use crate::node::swap::{dispatch, recovery, reports};
+use crate::node::swap::{recovery, reports};
 use crate::node::{Environment, Node};
 
 const KEEP_THE_FILE: &str = ". Do not restore the old file, because it may not recover the data on the disk";
@@ -115,7 +115,7 @@ pub fn needs_refresh<E: Environment>(node: &Node<E>) -> bool {
         return false;
     }
     // A guest without an SDK may keep its tasks in its state, so the next version must get their events.
-    if !tasks.is_empty() && !node.runner.guest.lists_tasks() {
+    if !tasks.is_empty() && !node.runner.guest.has_handover() {
         return false;
     }
     let has_new_task = tasks.len() > degradation.tasks_at_refresh && degradation.contact == Contact::Talking;
@@ -149,7 +149,7 @@ fn refresh<E: Environment>(node: &mut Node<E>, running: &Plugin, saved: Saved) -
         return Ok(());
     }
     let initial = InitialState::Saved(Arc::new(saved));
-    if dispatch::hand_over(node, running, initial, Direction::Forward, OnLoss::Refuse).is_err() {
+    if handover::hand_over(node, running, initial, Direction::Forward, OnLoss::Refuse).is_err() {
         return Ok(());
     }
     let core = node.core();

@@ -28,7 +28,7 @@ pub fn check<E: Environment>(node: &mut Node<E>, previous: &Plugin) -> Result<()
     let Node { runner, history, .. } = node;
     let is_unchanged = runner.guest.host().tape.as_ref().is_none_or(|tape| tape.originals.is_empty());
     let knew_disk = history.disk_readers.contains(&previous.digest);
-    if !history.rules.needs_disk_evidence || knew_disk && is_unchanged {
+    if knew_disk && is_unchanged {
         return Ok(());
     }
     if let Some(reason) = &history.disk_checks.refused_rollback {

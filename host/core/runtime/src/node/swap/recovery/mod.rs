@@ -21,7 +21,7 @@ use super::handover::comparison::losses;
 use super::lost_work::forecast;
 use super::saving::{self, SaveOutcome};
 use super::state::{Health, Recovery, Retry};
-use super::{attempt, dispatch, reports};
+use super::{attempt, reports};
 use crate::guest::{Plugin, Saved, Trap};
 use crate::node::outbox::Mark;
 use crate::node::runner::copies::Instance;
@@ -84,7 +84,7 @@ pub fn recover<E: Environment>(
     let (cause, now_ns) = (node.trap_cause(), node.core().now_ns);
     let undone = node.runner.undo_event(mark);
     // Do not reproduce a crash that exceeded a limit, because reaching the limit again would be just as slow.
-    let is_examined = node.history.rules.attributes_crashes && undone.is_ok() && cause.is_none();
+    let is_examined = undone.is_ok() && cause.is_none();
     let attribution = if is_examined { attribute(node, &trap, &event)? } else { Attribution::Unknown };
     if attribution == Attribution::OldException {
         return Ok(());
@@ -98,11 +98,11 @@ pub fn recover<E: Environment>(
     }
     node.swapper.crash(now_ns, node.runner.node_index(), trap, cause);
     undone.map_err(|reason| rollback::end_node(node, &reason))?;
-    dispatch::contain_crash(node, now_ns, event.into_owned(), attribution)
+    contain(node, now_ns, event.into_owned(), attribution)
 }
 
 /// Rebuilds the instance as it was before `event`, and then attempts the rollback unless it was given up.
-pub(super) fn contain<E: Environment>(
+fn contain<E: Environment>(
     node: &mut Node<E>,
     now_ns: u64,
     event: Event<'static>,
@@ -120,8 +120,7 @@ pub(super) fn contain<E: Environment>(
     let event = omitted.unwrap_or(event);
     // A new message wakes no task.
     let work = event.wakeup().map(|_| saving::list_work(node)).transpose()?;
-    let task =
-        work.and_then(|work| crashed::stop_task(&mut node.runner, node.history.rules, event.clone(), &work));
+    let task = work.and_then(|work| crashed::stop_task(&mut node.runner, event.clone(), &work));
     // A crashed task may leave work unfinished, unless it is a request handler that is safe to drop.
     // Any open job may be its own.
     let has_jobs = node.core().calls.jobs.oldest().is_some();
@@ -177,7 +176,7 @@ pub(super) fn replay_in<E: Environment>(
 ) -> Result<Option<Replayed<E>>, Trap> {
     let Ok(replica) = node.runner.replica_in(plugin) else { return Ok(None) };
     let (state, replica) = node.runner.state_of(replica);
-    let states = match (dispatch::save(node)?, state) {
+    let states = match (saving::save(node)?, state) {
         (SaveOutcome::Saved(before), Some(after)) => Some((Arc::new(before), after)),
         // A guest without `handover` does not save while a task waits, so verify the recording's initial
         // state instead.
@@ -190,7 +189,7 @@ pub(super) fn replay_in<E: Environment>(
     };
     let is_kept = |(before, after): &(Arc<Saved>, Saved)| {
         **before == *after
-            || losses(&before.bytes, &after.bytes, true)
+            || losses(&before.bytes, &after.bytes)
                 .is_some_and(|lost| lost.iter().all(|it| it.was_blank && it.is_dropped))
     };
     Ok(states.filter(is_kept).map(|(saved, _)| Replayed { replica, saved }))
@@ -209,12 +208,7 @@ pub(super) fn blocked_requests<E: Environment>(node: &mut Node<E>) -> Result<BTr
 /// Whether dropping the crashed tasks and the open handlers could leave a half-finished update in the state.
 pub(super) fn has_half_update<E: Environment>(node: &mut Node<E>) -> Result<bool, Trap> {
     let requests = blocked_requests(node)?;
-    Ok(crashed::may_show_half_update(
-        &mut node.runner,
-        node.history.rules,
-        node.swapper.crashed_tasks(),
-        &requests,
-    ))
+    Ok(crashed::may_show_half_update(&mut node.runner, node.swapper.crashed_tasks(), &requests))
 }
 
 /// Fails the requests whose handlers are still open some time after a task crashed. They may be waiting for

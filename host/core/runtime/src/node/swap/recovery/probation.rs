@@ -3,7 +3,6 @@
 use super::attribution::MAX_OLD_EXCEPTIONS;
 use crate::guest::{Level, Plugin, Trap};
 use crate::node::runner::recording::Capacity;
-use crate::node::swap::model::Procedure;
 use crate::node::swap::recovery;
 use crate::node::{Environment, Event, Node, Phase};
 
@@ -32,7 +31,7 @@ pub fn apply_to_guest<E: Environment>(node: &mut Node<E>) {
 
 /// Tells the guest whether it is on probation.
 pub fn update_guest_flag<E: Environment>(node: &mut Node<E>) {
-    if node.history.rules.procedure != Procedure::Current || matches!(node.phase, Phase::Waiting(_)) {
+    if matches!(node.phase, Phase::Waiting(_)) {
         return;
     }
     set_guest_flag(node, node.swapper.probation().is_some_and(|it| it.old_exceptions < MAX_OLD_EXCEPTIONS));

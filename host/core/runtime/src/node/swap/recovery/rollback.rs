@@ -16,7 +16,7 @@ use crate::node::swap::state::Retry;
 use crate::node::swap::wait::obstacle::Obstacle;
 use crate::node::swap::wait::readiness::{self, Assessment};
 use crate::node::swap::wait::schedule::Occasion;
-use crate::node::swap::{dispatch, hooks, recovery, reports};
+use crate::node::swap::{hooks, recovery, reports};
 use crate::node::{Environment, Event, Node};
 
 const UNFINISHED: &str =
@@ -159,7 +159,7 @@ pub fn install_previous<E: Environment>(node: &mut Node<E>, state: CurrentState)
     }
     let installed = match state {
         CurrentState::Known(saved, direction) => {
-            dispatch::hand_over(node, &previous, InitialState::Saved(saved), direction, OnLoss::Refuse)
+            handover::hand_over(node, &previous, InitialState::Saved(saved), direction, OnLoss::Refuse)
                 .map_err(|it| format!("the swap back to the previous version failed: {}", it.reason))
         }
         CurrentState::Unsaved => Err("it is busy".to_owned()),

@@ -17,7 +17,7 @@ use super::wait::obstacle::Obstacle;
 use super::wait::readiness::Assessment;
 use super::wait::schedule::Occasion;
 use super::wait::{hold, readiness};
-use super::{dispatch, recovery, reports};
+use super::{recovery, reports};
 use crate::guest::{Level, Trap};
 use crate::node::swap::hooks;
 use crate::node::task_names::summarize;
@@ -67,7 +67,7 @@ pub(super) fn attempt<E: Environment>(
     };
     match choose_response(&obstacle, occasion, request.otherwise) {
         Response::Wait => Ok(Attempt::Obstructed(obstacle)),
-        Response::WaitIfSavable => match dispatch::save(node)? {
+        Response::WaitIfSavable => match saving::save(node)? {
             never @ SaveOutcome::CannotMigrate(_) => complete(node, now_ns, request, never, None),
             _ => Ok(Attempt::Obstructed(obstacle)),
         },

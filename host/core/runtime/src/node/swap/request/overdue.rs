@@ -8,16 +8,16 @@ use crate::guest::{Saved, Trap};
 use crate::node::calls::CallKind;
 use crate::node::runner::Runner;
 use crate::node::runner::copies::snapshot;
-use crate::node::swap::handover::{Direction, Harm, InitialState, OnLoss, Refusal, variables};
+use crate::node::swap::handover::{self, Direction, Harm, InitialState, OnLoss, Refusal, variables};
 use crate::node::swap::lost_work::forecast;
 use crate::node::swap::outcome::{Otherwise, SwapOptions};
+use crate::node::swap::recovery;
 use crate::node::swap::recovery::crashed::CrashedTask;
 use crate::node::swap::saving::{self, SaveOutcome};
 use crate::node::swap::state::{Contact, SwapRequest};
 use crate::node::swap::wait::obstacle::{LostWork, Obstacle};
 use crate::node::swap::wait::open_jobs;
 use crate::node::swap::wait::readiness;
-use crate::node::swap::{dispatch, recovery};
 use crate::node::{Environment, Event, Node};
 
 pub(in crate::node::swap) enum Resolution {
@@ -112,7 +112,7 @@ pub fn resolve<E: Environment>(
         _ => obstacle,
     };
     let cause = obstacle.explain(&saving::list_work(node)?);
-    let is_job = matches!(obstacle, Obstacle::Jobs(_)) && node.history.rules.spares_healthy_work;
+    let is_job = matches!(obstacle, Obstacle::Jobs(_));
     let advice =
         (is_job && !request.options.is_forced).then(|| open_jobs::advice_on_jobs(&mut node.runner)).flatten();
     node.swapper.request_mut().awaits_jobs = is_job && node.swapper.degradation().is_some();
@@ -142,7 +142,7 @@ pub fn resolve<E: Environment>(
     };
     // Do a dry run, so that one refusal lists everything that force would accept, and suggests force only if
     // it would work.
-    let failure = dispatch::hand_over(node, &request.plugin, initial, Direction::Check, OnLoss::Refuse).err();
+    let failure = handover::hand_over(node, &request.plugin, initial, Direction::Check, OnLoss::Refuse).err();
     let outlook = if request.options.is_upgrade && failure.is_some() { Outlook::Final } else { outlook };
     Ok(choose_resolution(failure, request.otherwise, outlook, reason, requests))
 }
@@ -150,9 +150,7 @@ pub fn resolve<E: Environment>(
 /// Finds the changes that the guest was about to make, which the verification must know. A comparison would
 /// have found them, but none runs while a call is open, for example.
 fn forecast_changes<E: Environment>(node: &mut Node<E>, save: &SaveOutcome) {
-    if node.history.rules.examines_first_tick
-        && let SaveOutcome::Saved(saved) = save
-    {
+    if let SaveOutcome::Saved(saved) = save {
         let world = node.core().present();
         let forecast = forecast::forecast_running(&mut node.runner, saved, world).unwrap_or_default();
         node.swapper.note_due_changes(forecast.changes);

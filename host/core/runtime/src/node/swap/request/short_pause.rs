@@ -13,13 +13,12 @@ use crate::guest::{Saved, Trap};
 use crate::node::runner::startup::Startup;
 use crate::node::swap::attempt::Attempt;
 use crate::node::swap::background::Background;
-use crate::node::swap::dispatch;
 use crate::node::swap::handover::{self, Baseline, InitialState, Installation, Successor, start_checks};
 use crate::node::swap::lost_work::Comparison;
 use crate::node::swap::lost_work::successor::Expected;
 use crate::node::swap::lost_work::traffic::Fact;
 use crate::node::swap::recovery::probation;
-use crate::node::swap::saving::SaveOutcome;
+use crate::node::swap::saving::{self, SaveOutcome};
 use crate::node::swap::state::SwapRequest;
 use crate::node::swap::wait::polls::{self, Depth};
 use crate::node::swap::wait::readiness::{self, Idle};
@@ -46,7 +45,7 @@ pub(super) fn attempt<E: Environment>(
     if let Some(obstacle) = polls::confirm(node, Depth::Calls) {
         return Ok(Some(Attempt::Obstructed(obstacle)));
     }
-    let SaveOutcome::Saved(saved) = dispatch::save(node)? else { return Ok(None) };
+    let SaveOutcome::Saved(saved) = saving::save(node)? else { return Ok(None) };
     let (saved, previous, before) = (Arc::new(saved), node.runner.plugin.clone(), node.core().outbox.mark());
     let Some(mut audit) = Audit::fork(node, request, idle, &saved, lessons.remark.is_some()) else {
         return Ok(None);
@@ -77,8 +76,7 @@ fn replace_guest<E: Environment>(
     readiness::add_caveats(node, &idle.work);
 
     let runner = &mut node.runner;
-    let (mut instance, checkpoint) =
-        handover::begin_instance(runner, node.history.rules, plugin, false).ok()?;
+    let (mut instance, checkpoint) = handover::begin_instance(runner, plugin, false).ok()?;
     let mut startup = Startup::new(remark.is_none());
     startup.is_on_probation = !runner.runs(plugin);
     let variables = handover::start(runner, &mut instance, &saved, &mut startup);
@@ -90,8 +88,9 @@ fn replace_guest<E: Environment>(
     // A difference may come from the edit. The complete search shows that, because it reloads the old version.
     let mut finds_no_loss = |node: &mut Node<E>| {
         let search = Background::fork(node, plugin, |node| {
-            checkpoint.take().is_some_and(|it| handover::discard_instance(&mut node.runner, it).is_ok())
-                && readiness::examine(node, plugin, idle.clone(), &saved).is_none()
+            let Some(checkpoint) = checkpoint.take() else { return false };
+            handover::discard_instance(&mut node.runner, checkpoint);
+            readiness::examine(node, plugin, idle.clone(), &saved).is_none()
         });
         search.is_some_and(|mut search| search.wait(Duration::MAX) == Poll::Ready(Ok(true)))
     };
@@ -99,7 +98,8 @@ fn replace_guest<E: Environment>(
         && (expected.is_met_by(runner, plugin, &mut instance, (mark, &edited)) || finds_no_loss(node));
     let (Node { runner, history, .. }, instance, checkpoint) = (node, instance?, checkpoint?);
     if !is_safe {
-        return handover::discard_instance(runner, checkpoint).ok().and(None);
+        handover::discard_instance(runner, checkpoint);
+        return None;
     }
 
     let warning = handover::report_start(runner, &startup, variables.ok().flatten());

@@ -9,7 +9,7 @@ use crate::node::swap::outcome::{Handover, Otherwise};
 use crate::node::swap::recovery::probation;
 use crate::node::swap::saving::SaveOutcome;
 use crate::node::swap::state::SwapRequest;
-use crate::node::swap::{dispatch, recovery, shell};
+use crate::node::swap::{recovery, shell};
 use crate::node::{Environment, Node, Phase};
 
 /// Installs the requested version and starts its probation. If the request is a check, only tests whether
@@ -43,7 +43,7 @@ fn replace_guest<E: Environment>(
         }
         SaveOutcome::BeforeInit if options.is_check => Ok(Installation::of(Handover::Nothing)),
         SaveOutcome::BeforeInit => {
-            dispatch::hand_over(node, plugin, InitialState::BeforeInit, direction, on_loss)
+            handover::hand_over(node, plugin, InitialState::BeforeInit, direction, on_loss)
         }
         SaveOutcome::CannotMigrate(reason) if otherwise == Otherwise::Refuse => failure(&format!(
             "{reason}; a node with --swap-fresh would swap anyway, but that discards the state"
@@ -53,12 +53,12 @@ fn replace_guest<E: Environment>(
             let edited = edit(saved, &mut |state| shell::reload(&mut node.runner, plugin, state));
             let initial = InitialState::Saved(Arc::new(edited.map_err(Refusal::failure)?));
             // The old version cannot resume from the edited state.
-            dispatch::hand_over(node, plugin, initial, direction, OnLoss::Warn)
+            handover::hand_over(node, plugin, initial, direction, OnLoss::Warn)
                 .inspect(|_| node.history.baseline = None)
         }
         SaveOutcome::Saved(saved) => {
             let initial = InitialState::Saved(Arc::new(saved));
-            match dispatch::hand_over(node, plugin, initial, direction, on_loss) {
+            match handover::hand_over(node, plugin, initial, direction, on_loss) {
                 Err(refusal) if refusal.is_final || refusal.harm == Some(Harm::AbandonedWork) => Err(refusal),
                 Err(refusal) if otherwise == Otherwise::StartCold => {
                     start_cold(node, plugin, &refusal.reason)
@@ -79,7 +79,7 @@ pub fn start_cold<E: Environment>(
     let warning =
         restart::check_restart(&mut node.runner, &mut node.history, plugin, node.swapper.kind(), None)?;
     node.log(Level::Warn, &format!("discarding the plugin's state: {reason}"));
-    dispatch::hand_over(node, plugin, InitialState::Fresh, Direction::Forward, OnLoss::Refuse)
+    handover::hand_over(node, plugin, InitialState::Fresh, Direction::Forward, OnLoss::Refuse)
         .map(|it| Installation { warning, ..it })
 }
 

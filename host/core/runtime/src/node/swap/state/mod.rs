@@ -12,11 +12,9 @@ mod tests;
 use std::mem::take;
 
 pub(super) use self::progress::{Recheck, Wait};
-use super::compat::OldState;
 use super::handover::OnLoss;
 use super::handover::restart::SwapKind;
 use super::lost_work::finding::Finding;
-use super::model::{Procedure, SwapModel};
 use super::outcome::{Otherwise, SwapOptions};
 use super::recovery::crashed::CrashedTask;
 use super::reports::Reports;
@@ -44,8 +42,6 @@ pub(in crate::node) struct Swapper {
     /// The rehearsal of the request. A crash and the end of the request reset it.
     pub(super) rehearsal: Rehearsal,
     pub(super) reports: Reports,
-    /// The extra state of swap models 1 to 3, which use it instead of the wait's schedule and finding.
-    pub(super) old: Option<Box<OldState>>,
 }
 
 /// How far the node trusts the running version.
@@ -196,7 +192,7 @@ impl Recovery {
 
 /// The state transitions.
 impl Swapper {
-    pub(super) fn new(model: SwapModel) -> Swapper {
+    pub(in crate::node) fn new() -> Swapper {
         Swapper {
             health: Health::Stable,
             request: RequestState::None,
@@ -205,12 +201,11 @@ impl Swapper {
             named_loss: None,
             rehearsal: Rehearsal::default(),
             reports: Reports::default(),
-            old: (model.rules().procedure != Procedure::Current).then(|| Box::new(OldState::new())),
         }
     }
 
     /// Accepts a request in any state. Returns the one that it replaces.
-    pub(super) fn set_request(&mut self, now_ns: u64, node_index: u64, request: SwapRequest) -> RequestState {
+    fn set_request(&mut self, now_ns: u64, node_index: u64, request: SwapRequest) -> RequestState {
         self.begin_wait(now_ns, node_index);
         std::mem::replace(&mut self.request, RequestState::Waiting(Box::new(request)))
     }
@@ -357,22 +352,13 @@ impl Swapper {
 
     /// Creates the wait, which begins by queueing requests. Does nothing if there already is one.
     fn begin_wait(&mut self, now_ns: u64, node_index: u64) {
-        if self.wait.is_some() {
-            return;
-        }
-        self.wait = Some(Box::new(Wait::new(now_ns, node_index)));
-        if let Some(old) = &mut self.old {
-            old.restart(now_ns);
-        }
+        self.wait.get_or_insert_with(|| Box::new(Wait::new(now_ns, node_index)));
     }
 
     /// Restarts the wait with a new hold and a new deadline. Call it when the goal changes.
     pub(super) fn restart_wait(&mut self, now_ns: u64) {
         if let RequestState::Waiting(request) | RequestState::Blocked(request) = take(&mut self.request) {
             self.request = RequestState::Waiting(request);
-        }
-        if let Some(old) = &mut self.old {
-            return old.restart(now_ns);
         }
         let wait = self.progress();
         wait.schedule.restart(now_ns);
@@ -519,10 +505,6 @@ impl Swapper {
 
     #[inline]
     pub(super) fn is_holding(&self) -> bool {
-        match (&self.wait, &self.old) {
-            (None, _) => false,
-            (Some(wait), None) => wait.schedule.is_holding(),
-            (Some(_), Some(old)) => old.is_holding(),
-        }
+        self.wait.as_ref().is_some_and(|wait| wait.schedule.is_holding())
     }
 }

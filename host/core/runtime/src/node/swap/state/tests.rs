@@ -38,7 +38,7 @@ fn request(swapper: &mut Swapper, plugin: Plugin) {
 
 /// Applies the transitions that these words name. A letter is a complete swap to that version.
 fn after(script: &str) -> Swapper {
-    let (mut swapper, mut running) = (Swapper::new(SwapModel::CURRENT), version(b'A'));
+    let (mut swapper, mut running) = (Swapper::new(), version(b'A'));
     for word in script.split_whitespace() {
         match word.as_bytes() {
             b"request" => request(&mut swapper, version(b'Z')),

@@ -137,15 +137,13 @@ fn begin_if_due<E: Environment>(
 /// lossy peers, because a new call could be lost before the old ones become overdue.
 ///
 /// A peer that swaps at the same time keeps old calls open, which hides such loops. A plugin with protected
-/// jobs therefore withholds whenever it has held a peer's request. Other plugins keep their released timing.
+/// jobs therefore withholds whenever it has held a peer's request.
 fn end_window<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<(), Trap> {
-    let awaits_lossy = node.history.rules.awaits_lossy_calls;
     let may_await_peer = node.runner.plugin.has_jobs && node.swapper.wait().schedule.is_contended();
     let (core, schedule) = (node.runner.core(), &node.swapper.wait().schedule);
     let oldest = core.calls.oldest_awaited(core.now_ns, false);
     let are_all_new = oldest.is_some_and(|(_, opened_ns)| schedule.is_in_window(opened_ns));
-    let are_all_lossy =
-        awaits_lossy && oldest.is_some() && core.calls.oldest_awaited(core.now_ns, true).is_none();
+    let are_all_lossy = oldest.is_some() && core.calls.oldest_awaited(core.now_ns, true).is_none();
     node.swapper.begin_window(now_ns, core.calls.round_trip_ns(), core.requests.len());
     let deferral = core.gate.deferral();
     core.send_withheld();
@@ -176,16 +174,12 @@ fn may_withhold<E: Environment>(node: &mut Node<E>) -> Result<bool, Trap> {
     Ok(readiness::open_handlers(node.core(), &work).is_none())
 }
 
-/// Defers the guest's timers, and starts to withhold its calls: all of them or only polls, depending on the
-/// swap model.
+/// Defers the guest's timers, and starts to withhold its polls.
 fn withhold<E: Environment>(node: &mut Node<E>) {
     debug_assert!(node.swapper.is_holding(), "only the end of a hold sends the withheld calls for certain");
-    let which = node.history.rules.withholding;
-    node.core().gate.withhold_calls(which);
-    if which == Withholding::Polls {
-        node.swapper.expect_polls();
-        own_timers::defer(node);
-    }
+    node.core().gate.withhold_calls(Withholding::Polls);
+    node.swapper.expect_polls();
+    own_timers::defer(node);
 }
 
 /// Ends the current hold, if any, and delivers the queued requests. Also ends the wait if no swap or recovery

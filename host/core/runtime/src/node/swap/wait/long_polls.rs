@@ -17,7 +17,7 @@ const SLOW_NS: u64 = 100_000_000;
 /// at the end of a window.
 pub(super) fn candidates<E: Environment>(node: &mut Node<E>, occasion: Occasion) -> Option<Vec<u64>> {
     let Wait { schedule, recheck, .. } = node.swapper.wait();
-    let may_end = node.history.rules.rollback_ends_long_polls && node.swapper.goal() == Some(Goal::Rollback);
+    let may_end = node.swapper.goal() == Some(Goal::Rollback);
     let has_waited = occasion >= Occasion::EndOfHold || schedule.completed_holds() > 0;
     let core = node.runner.core();
     let calls = (may_end && has_waited).then(|| core.calls.awaited_without_writes(core.now_ns))??;

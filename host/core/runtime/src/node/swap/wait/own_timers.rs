@@ -11,7 +11,7 @@ use crate::node::{Environment, Event, Node};
 
 /// Starts to defer the timers, if the guest has any of its own.
 pub(super) fn defer<E: Environment>(node: &mut Node<E>) {
-    if node.history.rules.asks_to_defer && node.runner.plugin.can_defer_timers() {
+    if node.runner.plugin.can_defer_timers() {
         node.core().gate.defer_timers(Some(Deferral::ByGuest));
     } else if node.runner.plugin.polls_timers() && node.core().gate.deferral().is_none() {
         // The clock jumps forward when it resumes, which shortens the guest's timeouts. Limit the jump to one
@@ -37,11 +37,7 @@ pub fn announce_deferral<E: Environment>(node: &mut Node<E>) {
 /// Advises a rebuild if a swap may have to stop the running guest's clock.
 pub fn warn_of_stopped_clock<E: Environment>(node: &mut Node<E>) {
     let plugin = &node.runner.plugin;
-    if node.history.rules.asks_to_defer
-        && plugin.polls_timers()
-        && plugin.can_migrate()
-        && !plugin.can_defer_timers()
-    {
+    if plugin.polls_timers() && plugin.can_migrate() && !plugin.can_defer_timers() {
         let text = format!(
             "the running Go plugin cannot defer its timers, so a swap may stop its monotonic clock for 0.7 s; \
              update its SDK with `{HOST} new .`, and rebuild it"

@@ -8,7 +8,6 @@ use super::obstacle::Obstacle;
 use crate::guest::Failure;
 use crate::node::calls::Replies;
 use crate::node::core::Deferral;
-use crate::node::core::Withholding;
 use crate::node::outbox::Mark;
 use crate::node::runner::copies::{Instance, snapshot};
 use crate::node::{Environment, Node};
@@ -73,10 +72,7 @@ pub(in crate::node::swap) enum Depth {
 /// Checks in a copy that all withheld calls are polls. If they are not, sends them and returns them as an
 /// obstacle.
 pub fn confirm<E: Environment>(node: &mut Node<E>, depth: Depth) -> Option<Obstacle> {
-    let Node { swapper, runner, history, .. } = node;
-    if history.rules.withholding != Withholding::Polls {
-        return None;
-    }
+    let Node { swapper, runner, .. } = node;
     let (core, polls) = (runner.core(), &swapper.wait().polls);
     let withheld = Some(core.gate.withheld()).filter(|it| !it.is_empty())?;
     let calls = core.calls.describe(|call| withheld.iter().any(|unsent| unsent.call == call))?;

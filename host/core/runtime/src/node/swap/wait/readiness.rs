@@ -6,10 +6,10 @@ use super::schedule::Occasion;
 use super::{long_polls, polls};
 use crate::guest::{Guest, Level, Plugin, Saved, Trap, Work};
 use crate::node::runner::copies::Instance;
+use crate::node::swap::lost_work;
 use crate::node::swap::lost_work::finding::{Finding, Validity};
 use crate::node::swap::lost_work::forecast::{Forecast, STEPS};
 use crate::node::swap::saving::{self, SaveOutcome};
-use crate::node::swap::{dispatch, lost_work};
 use crate::node::task_names::{count_tasks, summarize};
 use crate::node::{Core, Environment, Event, Node, Phase};
 
@@ -53,7 +53,7 @@ pub fn assess<E: Environment>(
         Survey::Decided(assessment) => return Ok(assessment),
         Survey::Idle(idle) => idle,
     };
-    Ok(match dispatch::save(node)? {
+    Ok(match saving::save(node)? {
         SaveOutcome::Busy => {
             let core = node.core();
             core.calls.expire_lost(core.now_ns);
@@ -80,7 +80,7 @@ pub fn survey<E: Environment>(
     if let Some(obstacle) = known_obstacle(node.runner.core(), node.swapper.finding()) {
         return Ok(obstructed(obstacle));
     }
-    let slow_calls = match (awaited_call(node, occasion), long_polls::candidates(node, occasion)) {
+    let slow_calls = match (awaited_call(node), long_polls::candidates(node, occasion)) {
         (Some(call), None) => return Ok(obstructed(Obstacle::Calls(call))),
         (call, digests) => call.zip(digests),
     };
@@ -113,7 +113,7 @@ pub fn examine<E: Environment>(
 
 /// Returns the guest's state for `plugin`, or why there is none, without checking for unfinished work.
 pub fn ignoring_work<E: Environment>(node: &mut Node<E>, plugin: &Plugin) -> Result<SaveOutcome, Trap> {
-    without_saving(node, plugin).map_or_else(|| dispatch::save(node), Ok)
+    without_saving(node, plugin).map_or_else(|| saving::save(node), Ok)
 }
 
 /// Handles the cases that need no call of `save`, because no state can pass to `plugin`. Returns `None`
@@ -140,10 +140,9 @@ fn known_obstacle<E>(core: &Core<E>, finding: Option<&Finding>) -> Option<Obstac
     finding.filter(|it| it.is_recent(it.work.peers(core), core.now_ns)).map(Finding::obstacle)
 }
 
-fn awaited_call<E: Environment>(node: &mut Node<E>, occasion: Occasion) -> Option<String> {
-    let skips_lossy = occasion >= Occasion::EndOfHold && !node.history.rules.awaits_lossy_calls;
+fn awaited_call<E: Environment>(node: &mut Node<E>) -> Option<String> {
     let core = node.core();
-    let (awaited, _) = core.calls.oldest_awaited(core.now_ns, skips_lossy)?;
+    let (awaited, _) = core.calls.oldest_awaited(core.now_ns, false)?;
     core.calls.describe(|call| call == awaited)
 }
 
@@ -187,7 +186,7 @@ fn hands_over_requests<E: Environment>(node: &mut Node<E>, work: &[Work]) -> Res
     }
     // Use `save` instead of `snapshot`, because it declines immediately if a request exists only on a
     // handler's stack.
-    let save = saving::save_with(node, Event::Save, Guest::save_with_headroom)?;
+    let save = saving::save_with(node, Event::Save, Guest::save)?;
     let (plugin, world) = (node.runner.plugin.clone(), node.core().present());
     let answers_all = |copy: &mut Instance<E>| {
         Forecast::new(&plugin).run_until(copy, STEPS);
@@ -207,26 +206,22 @@ fn hands_over_requests<E: Environment>(node: &mut Node<E>, work: &[Work]) -> Res
 
 /// Notes the work that a swap would now end, and what the last comparison could not check.
 pub fn add_caveats<E: Environment>(node: &mut Node<E>, work: &[Work]) {
-    let Node { swapper, runner, history, .. } = node;
+    let Node { swapper, runner, .. } = node;
     let callers = summarize(work.iter().filter(|work| work.is_calling).map(|work| &*work.name));
     let core = runner.core();
     let is_late = |it| core.is_unanswered(it) && !is_awaited(core, it) && !core.abandoned.contains(&it);
     let late =
         summarize(work.iter().filter(|work| work.request.is_some_and(is_late)).map(|work| &*work.name));
-    if let Some(names) = late.filter(|_| history.rules.spares_healthy_work) {
+    if let Some(names) = late {
         swapper.add_caveat(Level::Warn, format!("the host ended {names}, {HALF_DONE}"));
     }
     if swapper.finding().is_some() {
         return;
     }
     if let Some(names) = summarize(runner.core().calls.awaited_destinations()) {
-        let text = format!("the host gave up an overdue call to {names}");
-        if history.rules.warns_of_repeats {
-            let callers = callers.map(|names| format!(" in {names}")).unwrap_or_default();
-            swapper.add_caveat(Level::Warn, format!("{text}{callers}, {MAY_REPEAT}"));
-        } else {
-            swapper.add_caveat(Level::Info, text);
-        }
+        let callers = callers.map(|names| format!(" in {names}")).unwrap_or_default();
+        let text = format!("the host gave up an overdue call to {names}{callers}, {MAY_REPEAT}");
+        swapper.add_caveat(Level::Warn, text);
     }
     if let Some(part) = &swapper.wait().comparison.unchecked {
         swapper.add_caveat(Level::Info, format!("the host could not check {part}"));

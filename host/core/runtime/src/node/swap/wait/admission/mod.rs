@@ -68,7 +68,6 @@ pub(in crate::node::swap) struct Facts {
     dependent: Dependent,
     is_holding: bool,
     has_deadline: bool,
-    is_bounded: bool,
     are_dependent: bool,
 }
 
@@ -126,7 +125,7 @@ impl Admission {
         if closed.is_suspended() {
             let needed_ns = now_ns.saturating_sub(closed.since_ns);
             let is_quick = needed_ns < self.patience_ns + QUICK_END_NS && !self.has_doubled;
-            if facts.are_dependent || facts.is_bounded && is_quick {
+            if facts.are_dependent || is_quick {
                 let longer_ns = (needed_ns + QUICK_END_NS / 10).max(MAX_WAIT_NS + QUICK_END_NS);
                 self.patience_ns = if facts.are_dependent { MAX_WAIT_NS } else { longer_ns };
                 self.stage = Stage::Open { until_ns: now_ns + 3 * needed_ns };
@@ -177,7 +176,6 @@ pub(super) fn update<E: Environment>(
         }
         Obstacle::Calls(_) | Obstacle::Jobs(_) | Obstacle::HalfUpdate => Dependent::None,
     };
-    let is_bounded = node.history.rules.bounds_waiting;
     let (core, schedule) = (node.runner.core(), &node.swapper.wait().schedule);
     let facts = Facts {
         now_ns,
@@ -186,7 +184,6 @@ pub(super) fn update<E: Environment>(
         dependent,
         is_holding: schedule.is_holding(),
         has_deadline: schedule.has_deadline(),
-        is_bounded,
         are_dependent: core.calls.jobs.are_dependent,
     };
     match node.swapper.decide_admission(now_ns, facts) {
@@ -197,9 +194,7 @@ pub(super) fn update<E: Environment>(
             core.calls.admit_jobs(core.now_ns);
         }
     }
-    if is_bounded {
-        core.calls.admit_job_if_stuck(core.now_ns, HANDLER_WAIT_NS);
-    }
+    core.calls.admit_job_if_stuck(core.now_ns, HANDLER_WAIT_NS);
     Ok(())
 }
 

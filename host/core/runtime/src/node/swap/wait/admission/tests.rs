@@ -7,7 +7,7 @@ fn assert_decisions(rows: &[(u64, Option<u64>, Dependent, Decision)]) {
     let mut admission = Admission::new();
     for &(now_ms, oldest_job, dependent, expected) in rows {
         let (now_ns, is_holding, has_deadline) = (now_ms * 1_000_000, now_ms < 1200, now_ms < 4000);
-        let usual = Facts { newest_id: now_ms + 1, is_bounded: true, ..Facts::default() };
+        let usual = Facts { newest_id: now_ms + 1, ..Facts::default() };
         let facts = Facts { now_ns, oldest_job, dependent, is_holding, has_deadline, ..usual };
         assert_eq!(admission.decide(facts), expected, "at {now_ms} ms");
     }
