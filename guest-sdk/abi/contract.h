@@ -91,17 +91,6 @@ typedef struct {
     };
 } contract_saving;
 
-/* A task, and list<task>, in memory. */
-typedef struct {
-    contract_string name;
-    uint8_t is_from_start;
-} contract_task;
-
-typedef struct {
-    contract_task *tasks;
-    size_t count;
-} contract_tasks;
-
 /* option<request-id>, work and list<work> in memory. */
 typedef struct {
     uint8_t is_there;
@@ -195,9 +184,6 @@ GLOMERS_EXPORT("migrate", "load")
 contract_started *contract_load(char *node_id, size_t node_id_length, contract_string *node_ids, size_t node_count,
                                 contract_setting *settings, size_t setting_count, uint32_t version, char *bytes,
                                 size_t length);
-
-/* interface tasks */
-GLOMERS_EXPORT("tasks", "pending") contract_tasks *contract_pending(void);
 
 /* interface handover */
 GLOMERS_EXPORT("handover", "snapshot") contract_saving *contract_snapshot(void);

@@ -6,9 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Bounds the attempts if `save` declines for a reason of its own. */
-enum { MAX_LOOPS = 64 };
-
 static contract_works listed;
 static size_t capacity;
 
@@ -40,16 +37,4 @@ void contract_add_work(contract_lineage lineage, bool is_call, const char *file,
     work->is_from_start = lineage.is_from_start;
     work->is_calling = is_call;
     work->request = lineage.request;
-}
-
-contract_saving *contract_save_despite(size_t *outstanding, contract_saving *(*save)(void)) {
-    size_t actual = *outstanding;
-    contract_saving *saving = save();
-    for (size_t count = 0; count < actual && count <= MAX_LOOPS; count++) {
-        if (saving->is_error || saving->saved.is_ready) break;
-        *outstanding = count;
-        saving = save();
-    }
-    *outstanding = actual;
-    return saving;
 }

@@ -26,10 +26,6 @@ char *contract_name_of(const char *kind, const char *file, unsigned line);
 /* Appends a callback that was added at this line. `file` is NULL if the line is unknown. */
 void contract_add_work(contract_lineage lineage, bool is_call, const char *file, unsigned line);
 
-/* Calls `save` for `handover.snapshot`. A `save` that was written for `migrate` declines unless the number of outstanding
- * callbacks is zero, or equals the number of its own loops. It is therefore asked again with lower values of that count. */
-contract_saving *contract_save_despite(size_t *outstanding, contract_saving *(*save)(void));
-
 /* Why `handover.prepare` does not repeat `init` for a plugin whose `load` may do the same setup again. */
 #define CONTRACT_LOAD_REPLACES_INIT \
     "with GLOMERS_MIGRATION, `load` runs in place of `init`; use GLOMERS_HANDOVER to run both"

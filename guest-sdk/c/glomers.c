@@ -29,7 +29,6 @@ typedef struct waiting {
     contract_lineage lineage;
     const char *file; /* where it was added, or NULL */
     unsigned line;
-    uint32_t milliseconds; /* of a timer */
     struct waiting *next;
 } waiting;
 
@@ -86,24 +85,6 @@ void glomers_expect(uint64_t call, glomers_then *then, void *data) {
     wait_for(calls, call, data)->callback.then = then;
 }
 
-contract_tasks *glomers_list_tasks(void) {
-    /* The host reads it after the return, so it is kept until the next call. */
-    static contract_tasks listed;
-    while (listed.count > 0) free(listed.tasks[--listed.count].name.bytes);
-    size_t room = 0;
-    for (size_t bucket = 0; bucket < 2 * BUCKETS; bucket++) {
-        bool is_timer = bucket < BUCKETS;
-        for (waiting *entry = (is_timer ? timers : calls)[bucket % BUCKETS]; entry != NULL; entry = entry->next) {
-            if (listed.count == room) listed.tasks = realloc(listed.tasks, (room = 2 * room + 16) * sizeof *listed.tasks);
-            char *name;
-            int length = is_timer ? asprintf(&name, "a timer of %u ms", (unsigned)entry->milliseconds) : asprintf(&name, "a call");
-            if (listed.tasks == NULL || length < 0) abort();
-            listed.tasks[listed.count++] = (contract_task){{name, (size_t)length}, entry->lineage.is_from_start};
-        }
-    }
-    return &listed;
-}
-
 contract_works *glomers_list_work(void) {
     contract_works *listed = contract_clear_work();
     for (size_t bucket = 0; bucket < 2 * BUCKETS; bucket++) {
@@ -114,8 +95,6 @@ contract_works *glomers_list_work(void) {
     }
     return listed;
 }
-
-contract_saving *glomers_snapshot(contract_saving *(*save)(void)) { return contract_save_despite(&outstanding, save); }
 
 /* ---- Events in ---- */
 
@@ -336,9 +315,7 @@ void (glomers_timestamp)(uint32_t timeout_ms, glomers_then *then, void *data) {
 
 uint64_t (glomers_after)(uint32_t milliseconds, void (*fire)(void *data), void *data) {
     uint64_t timer = contract_set_timer(milliseconds);
-    waiting *entry = wait_for(timers, timer, data);
-    entry->callback.fire = fire;
-    entry->milliseconds = milliseconds;
+    wait_for(timers, timer, data)->callback.fire = fire;
     return timer;
 }
 

@@ -19,7 +19,7 @@
  *
  * The new version runs glomers_init without effects, then `load`, then the start hook. A variable that `load` does not set keeps
  * its value from glomers_init. `load` must replace values, not add to them. It must also work on its own, because the host
- * skips glomers_init if it cannot repeat it, and always does in swap models 1 to 3.
+ * skips glomers_init if it cannot repeat it.
  */
 #ifndef GLOMERS_MIGRATE_H
 #define GLOMERS_MIGRATE_H
@@ -43,7 +43,7 @@ typedef const char *glomers_load(const glomers_context *context, uint32_t versio
 
 /* A failure always traps, so probation changes nothing. */
 #define GLOMERS_SWAPPABLE_(version, save, load, repeats_init)                                                          \
-    contract_saving *contract_snapshot(void) { return glomers_snapshot(contract_save); }                               \
+    contract_saving *contract_snapshot(void) { return contract_save(); }                                               \
     contract_works *contract_pending_work(void) { return glomers_list_work(); }                                        \
     contract_started *contract_prepare(char *node_id, size_t node_id_length, contract_string *node_ids,                \
                                        size_t node_count, contract_setting *settings, size_t setting_count,            \
@@ -57,7 +57,6 @@ typedef const char *glomers_load(const glomers_context *context, uint32_t versio
     contract_started *contract_start(void) { return glomers_resume(); }                                                \
     void contract_set_probation(int32_t is_on) { (void)is_on; }                                                        \
     contract_saving *contract_save(void) { return glomers_save_state(version, save); }                                 \
-    contract_tasks *contract_pending(void) { return glomers_list_tasks(); }                                            \
     contract_started *contract_load(char *node_id, size_t node_id_length, contract_string *node_ids,                   \
                                     size_t node_count, contract_setting *settings, size_t setting_count,               \
                                     uint32_t saved_version, char *bytes, size_t length) {                              \
@@ -76,13 +75,11 @@ bool glomers_get_int64(const cJSON *value, int64_t *number);
 bool glomers_get_uint64(const cJSON *value, uint64_t *number);
 
 /* What the macros use. */
-contract_saving *glomers_snapshot(contract_saving *(*save)(void));
 contract_works *glomers_list_work(void);
 contract_started *glomers_prepare(bool repeats_init, char *node_id, contract_string *node_ids, size_t node_count,
                                   contract_setting *settings, size_t setting_count, bool with_init);
 contract_started *glomers_restore(uint32_t version, glomers_load *load, uint32_t saved_version, char *bytes, size_t length);
 contract_started *glomers_resume(void);
-contract_tasks *glomers_list_tasks(void);
 contract_saving *glomers_save_state(uint32_t version, glomers_save *save);
 contract_started *glomers_load_state(uint32_t version, glomers_load *load, char *node_id, contract_string *node_ids,
                                      size_t node_count, contract_setting *settings, size_t setting_count,

@@ -3,7 +3,6 @@
 #include "glomers.hpp"
 
 #include <cstdlib>
-#include <deque>
 #include <unordered_map>
 
 #include "contract_job.h"
@@ -28,14 +27,13 @@ template <typename... Event> struct Waiting {
         std::function<void(Event...)> lambda;
         std::source_location source;
         contract_lineage lineage;
-        std::uint32_t milliseconds;
     };
     std::unordered_map<std::uint64_t, Entry> entries;
 
-    void add(std::uint64_t id, std::function<void(Event...)> lambda, std::uint32_t milliseconds = 0) {
+    void add(std::uint64_t id, std::function<void(Event...)> lambda) {
         contract_hold_job(running.job);
         awaited += !running.is_from_start;
-        entries.emplace(id, Entry{std::move(lambda), std::exchange(detail::caller, {}), running, milliseconds});
+        entries.emplace(id, Entry{std::move(lambda), std::exchange(detail::caller, {}), running});
     }
 
     auto take(std::uint64_t id) {
@@ -78,33 +76,12 @@ json parse_within(const std::string &text, int max_depth) {
 
 void expect(std::uint64_t call, Then then) { calls.add(call, std::move(then)); }
 
-contract_tasks *detail::list_tasks() {
-    /* The host reads them after the return, so they are kept until the next call. */
-    static std::deque<std::string> names;
-    static std::vector<contract_task> tasks;
-    static contract_tasks listed;
-    names.clear();
-    tasks.clear();
-    auto add = [](std::string name, bool is_of_start) {
-        std::string &kept = names.emplace_back(std::move(name));
-        tasks.push_back({{kept.data(), kept.size()}, is_of_start});
-    };
-    for (const auto &[id, timer] : timers.entries) {
-        add("a timer of " + std::to_string(timer.milliseconds) + " ms", timer.lineage.is_from_start);
-    }
-    for (const auto &[id, call] : calls.entries) add("a call", call.lineage.is_from_start);
-    listed = {tasks.data(), tasks.size()};
-    return &listed;
-}
-
 contract_works *detail::list_work() {
     contract_works *listed = contract_clear_work();
     timers.list(false);
     calls.list(true);
     return listed;
 }
-
-contract_saving *detail::snapshot(contract_saving *(*save)()) { return contract_save_despite(&awaited, save); }
 
 contract_started *finish_start(const Context &context, std::string reason) {
     running.is_from_start = true;
@@ -197,7 +174,7 @@ void timestamp(std::uint32_t timeout_ms, Then then) {
 
 std::uint64_t after(std::uint32_t milliseconds, std::function<void()> fire) {
     std::uint64_t timer = contract_set_timer(milliseconds);
-    timers.add(timer, std::move(fire), milliseconds);
+    timers.add(timer, std::move(fire));
     return timer;
 }
 

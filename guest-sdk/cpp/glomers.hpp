@@ -223,9 +223,7 @@ template <int kind, Literal name> GLOMERS_LISTED inline contract_assertion asser
 
 void tell(contract_assertion &assertion, bool holds, const json &details);
 contract_string *shown(const json &state);
-contract_tasks *list_tasks();
 contract_works *list_work();
-contract_saving *snapshot(contract_saving *(*save)());
 
 template <int kind, Literal name> void check(bool holds, const json &details) {
     if (contract_is_news(&assertion<kind, name>, holds)) tell(assertion<kind, name>, holds, details);

@@ -25,7 +25,7 @@
  *
  * The new version runs `init` without effects, then `load`, then the start hook. A variable that `load` does not set keeps
  * its value from `init`. `load` must replace values, not add to them. It must also work on its own, because the host
- * skips `init` if it cannot repeat it, and always does in swap models 1 to 3.
+ * skips `init` if it cannot repeat it.
  */
 #pragma once
 
@@ -40,7 +40,7 @@
 
 /* A failure always traps, so probation changes nothing. */
 #define GLOMERS_SWAPPABLE_(version, save, load, repeats_init)                                                          \
-    contract_saving *contract_snapshot() { return ::glomers::detail::snapshot(contract_save); }                        \
+    contract_saving *contract_snapshot() { return contract_save(); }                                                   \
     contract_works *contract_pending_work() { return ::glomers::detail::list_work(); }                                 \
     contract_started *contract_prepare(char *node_id, size_t node_id_length, contract_string *node_ids,                \
                                        size_t node_count, contract_setting *settings, size_t setting_count,            \
@@ -54,7 +54,6 @@
     contract_started *contract_start() { return ::glomers::detail::resume(); }                                         \
     void contract_set_probation(int32_t) {}                                                                            \
     contract_saving *contract_save() { return ::glomers::detail::saved(version, save()); }                             \
-    contract_tasks *contract_pending() { return ::glomers::detail::list_tasks(); }                                     \
     contract_started *contract_load(char *node_id, size_t node_id_length, contract_string *node_ids,                   \
                                     size_t node_count, contract_setting *settings, size_t setting_count,               \
                                     uint32_t saved_version, char *bytes, size_t length) {                              \

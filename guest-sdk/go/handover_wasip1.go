@@ -58,7 +58,7 @@ func onPrepare(id string, idsAt, idCount, settingsAt, settingCount uint32, withI
 	pairs := textsAt(settingsAt, 2*settingCount)
 	clearArena()
 	slog.SetDefault(slog.New(hostLog{}))
-	return stepResult(prepareSuccessor(id, ids, pairs, withInit && repeatInit))
+	return stepResult(prepareSuccessor(id, ids, pairs, withInit))
 }
 
 //go:wasmexport glomers:node/handover@0.1.1#restore

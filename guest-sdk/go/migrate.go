@@ -1,7 +1,6 @@
 package glomers
 
 import (
-	"container/list"
 	"errors"
 	"fmt"
 	"math"
@@ -103,7 +102,7 @@ func (n *Node) start(task resident) {
 		return
 	}
 	residents.mu.Lock()
-	entry := residents.running.PushBack(task)
+	residents.running++
 	residents.mu.Unlock()
 	origin := currentLabel()
 	if task.isFromStart {
@@ -113,7 +112,7 @@ func (n *Node) start(task resident) {
 		defer func() {
 			residents.mu.Lock()
 			defer residents.mu.Unlock()
-			residents.running.Remove(entry)
+			residents.running--
 			if task.isHook && task.isFromStart {
 				residents.hooks = append(residents.hooks, goroutineID())
 			}
@@ -135,6 +134,6 @@ func (n *Node) startBackground() {
 
 var residents struct {
 	mu      sync.Mutex
-	running list.List // of resident
-	hooks   []string  // the goroutines of the start hooks that have returned
+	running int
+	hooks   []string // the goroutines of the start hooks that have returned
 }

@@ -48,11 +48,6 @@ export function isWaiting() {
   return [...waiting.values()].some((call) => isAwaited(call.owner));
 }
 
-/** The open calls, as tasks of the contract. */
-export function callTasks() {
-  return Array.from(waiting.values(), (call) => ({ name: 'a call', isFromStart: rootOf(call.owner) === START }));
-}
-
 /** @returns {import('./owner.js').Work[]} */
 export function pendingCalls() {
   return Array.from(waiting.values(), (call) => {

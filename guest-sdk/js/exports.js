@@ -4,18 +4,17 @@ import disk from 'glomers:node/disk@0.1.1';
 import host from 'glomers:node/host@0.1.1';
 import kv from 'glomers:node/kv@0.1.1';
 import oracle from 'glomers:node/oracle@0.1.1';
-import { callTasks, pendingCalls, settle } from './calls.js';
+import { pendingCalls, settle } from './calls.js';
 import { describe, log } from './console.js';
 import { connect } from './contract.js';
 import { RpcError } from './errors.js';
 import { checkFrozenValues } from './frozen.js';
 import { prepare, reportLoss, restore, resume, save, snapshot, start, startFresh } from './migrate.js';
 import { expire, hasStartHook, pendingHandlers, receive, state } from './node.js';
-import { REPEAT_INIT } from './options.js';
 import { AWAITED, enter } from './owner.js';
 import { Promise, postponeJobs, resumeJobs, runJobs } from './promise.js';
 import './shapes.js';
-import { fire, pendingTimers, timerTasks } from './timers.js';
+import { fire, pendingTimers } from './timers.js';
 import { recordVariables, reportVariables } from './variables.js';
 
 /** An error that nobody has caught is a defect of the plugin and ends the node. */
@@ -122,12 +121,6 @@ export const migrate = {
   },
 };
 
-export const tasks = {
-  pending() {
-    return [...timerTasks(), ...callTasks()];
-  },
-};
-
 export const handover = {
   snapshot() {
     return mayRefuse(snapshot);
@@ -139,7 +132,7 @@ export const handover = {
 
   prepare(context, withInit) {
     connectToHost();
-    if (hasStartHook()) return begin(() => prepare(context, withInit && REPEAT_INIT));
+    if (hasStartHook()) return begin(() => prepare(context, withInit));
     // `init` is the start hook, so its jobs must see the loaded state.
     mayRefuse(() => prepare(context, withInit));
     postponeJobs();

@@ -72,8 +72,6 @@ export const node: {
   migrate(how: { version: number; save: () => unknown; load: (saved: Json) => unknown; convert?: StateOptions['convert'] }): void;
   /** Runs a job that a hot swap must not end halfway. Take the job's data from the state inside the function. */
   uninterrupted<T>(job: () => T | PromiseLike<T>): Promise<T>;
-  /** Marks work that the start hook starts again. Only swap models 1 to 3 need it. */
-  resident<T>(work: () => T): T;
   /** Sends a message that gets no reply, and may be lost. */
   send(dest: string, body: object): void;
   /** Sends a request, and returns the body of its reply. An error reply or a timeout throws an `RpcError`. */

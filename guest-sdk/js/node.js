@@ -9,7 +9,7 @@ import { ErrorCode, RpcError } from './errors.js';
 import { watchIdentity } from './frozen.js';
 import { runJob } from './jobs.js';
 import { MAX_REQUEST_DEPTH, parse, stringifyBody } from './json.js';
-import { RESIDENT, START, enterHandler, owner, rootOf, runAs } from './owner.js';
+import { START, enterHandler, owner, rootOf, runAs } from './owner.js';
 import { captureStack, placesIn } from './places.js';
 import { Promise } from './promise.js';
 import { DeclaredState } from './state/declared.js';
@@ -190,16 +190,6 @@ export const node = {
     callable(how.save, '`save` of node.migrate');
     callable(how.load, '`load` of node.migrate');
     migration = how;
-  },
-
-  /**
-   * Runs work that the start hook or `load` starts again. Only swap models 1 to 3 need this mark, to not wait for that work.
-   * @template T
-   * @param {() => T} work
-   * @returns {T}
-   */
-  resident(work) {
-    return runAs(rootOf(owner) === START ? START : RESIDENT, work);
   },
 
   /**

@@ -11,11 +11,8 @@
 /** The work of `init`, in a plugin with a start hook. Each handler has its own number below this one. */
 export const AWAITED = 0;
 
-/** The work of `node.resident`. */
-export const RESIDENT = 1;
-
 /** The work of the start hook and of `load`, which every successor runs. */
-export const START = 2;
+export const START = 1;
 
 /** @typedef {number | JobOwner} Owner */
 

@@ -2,7 +2,7 @@
 import { callable, milliseconds } from './arguments.js';
 import { host } from './contract.js';
 import { START, enter, isAwaited, owner, rootOf } from './owner.js';
-import { authored, captureStack, placeOfLine, placesIn } from './places.js';
+import { captureStack, placeOfLine, placesIn } from './places.js';
 import { Promise, queueJob } from './promise.js';
 
 const running = new Map();
@@ -17,8 +17,6 @@ class Timer {
     this.owner = owner;
     /** @type {Function | string} The author's callback, or else the stack that set the timer. */
     this.origin = origin;
-    // Only intervals are rare enough to afford this.
-    this.stack = isRepeated ? new Error().stack : undefined;
     this.start(id);
   }
 
@@ -65,15 +63,6 @@ function workTimers() {
 /** Whether a timer runs that has to fire before a swap. One that is repeated would never be over. */
 export function isWaiting() {
   return workTimers().some((timer) => isAwaited(timer.owner) && !timer.isRepeated);
-}
-
-/** The pending timers, as tasks of the contract. */
-export function timerTasks() {
-  return workTimers().map(({ afterMs, stack, owner }) => {
-    const place = authored(stack ?? '').split('\n')[0].trim();
-    const name = stack === undefined ? `a timer of ${afterMs} ms` : `the interval of ${afterMs} ms ${place}`.trimEnd();
-    return { name, isFromStart: rootOf(owner) === START };
-  });
 }
 
 /** @returns {import('./owner.js').Work[]} */

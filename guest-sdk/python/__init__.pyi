@@ -71,7 +71,7 @@ class Node:
         """Returns the next timestamp of lin-tso."""
     def uninterrupted(self) -> AbstractAsyncContextManager[None]:
         """Runs a job that a hot swap must not end halfway. Take the job's data from the state inside the block."""
-    def spawn(self, coroutine: Coroutine[Any, Any, _Result], *, resident: bool = False) -> asyncio.Task[_Result]:
+    def spawn(self, coroutine: Coroutine[Any, Any, _Result]) -> asyncio.Task[_Result]:
         """Runs a coroutine beside the handlers."""
 
 node: Node

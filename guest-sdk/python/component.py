@@ -7,14 +7,14 @@ from contextlib import contextmanager
 
 from componentize_py_types import Err, Result
 from wit_world import exports
-from wit_world.exports import handover, migrate, tasks
+from wit_world.exports import handover, migrate
 from wit_world.imports import types
 
 from . import assertions, building, system, variables
 from .calls import settle
 from .errors import summary
 from .log import logger, printable
-from .loop import Owner, loop
+from .loop import loop
 from .migration import Refused
 from .node import node
 from .probation import probation
@@ -94,13 +94,6 @@ class Migrate(exports.Migrate):
         with may_refuse("the saved state cannot be loaded"):
             node.resume(context, saved.bytes, saved.version)
         loop.turn()
-
-
-class Tasks(exports.Tasks):
-    """Interface `tasks`."""
-
-    def pending(self) -> list[tasks.Task]:
-        return [tasks.Task(printable(name), owner is Owner.START) for name, owner in loop.pending()]
 
 
 class Handover(exports.Handover):

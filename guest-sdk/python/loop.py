@@ -5,7 +5,7 @@ import asyncio
 import time
 import weakref
 from collections import deque
-from collections.abc import Callable, Coroutine, Iterator
+from collections.abc import Callable, Coroutine
 from contextvars import Context, ContextVar
 from enum import Enum, auto
 from functools import partial
@@ -29,14 +29,12 @@ def milliseconds(seconds: float) -> int:
 
 
 class Owner(Enum):
-    """What swap models 1 to 3 do with a task or a timer. Later models ask only whether it is `START`."""
+    """Whose work a task or a timer is."""
 
     AWAITED = auto()
-    """It waits for the work of a handler, and of `on_init`."""
-    RESIDENT = auto()
-    """It ends such work, if the new version starts as much."""
+    """The work of a handler, and of `on_init`. `migrate.save` declines until it has ended."""
     START = auto()
-    """It ends the work of `on_start` and `on_load`, which run again."""
+    """The work of `on_start` and `on_load`, which run again after a swap."""
 
 
 owner: ContextVar[Owner] = ContextVar("owner", default=Owner.AWAITED)
@@ -100,17 +98,10 @@ class HostLoop(asyncio.AbstractEventLoop):
 
     def is_at_rest(self) -> bool:
         """Whether a swap need not wait for any task or callback."""
-        return all(work_owner is not Owner.AWAITED for _, work_owner in self.pending())
-
-    def pending(self) -> Iterator[tuple[str, Owner]]:
-        """The name and the owner of each task, and of each timer that is not a task's sleep or timeout."""
-        for task in self._tasks:
-            name = getattr(task.get_coro(), "__qualname__", "a task")
-            yield "a handler" if name == "Node.handle" else name, task.get_context().get(owner, Owner.AWAITED)
-        for timer in self._timers.values():
-            if not str(getattr(timer._callback, "__module__", "")).startswith("asyncio."):
-                name = getattr(timer._callback, "__qualname__", "a callback")
-                yield name, timer.get_context().get(owner, Owner.AWAITED)
+        # A task's sleep or timeout does not count.
+        timers = (it for it in self._timers.values() if not str(getattr(it._callback, "__module__", "")).startswith("asyncio."))
+        contexts = [task.get_context() for task in self._tasks] + [timer.get_context() for timer in timers]
+        return all(context.get(owner) is Owner.START for context in contexts)
 
     def time(self) -> float:
         return host.now() / 1e9

@@ -22,7 +22,6 @@ from .job import protected
 from .log import logger, printable
 from .loop import Owner, loop, milliseconds, owner, start_task
 from .migration import Convert, Load, Migration, Refused, Save
-from .options import REPEAT_INIT
 from .probation import probation
 from .work import Work, pending
 
@@ -91,11 +90,8 @@ class Node:
 
     # ---- What a plugin defines ----
 
-    def state(self, initial: Any = None, *, version: int = 1, exclude: Iterable[str] = ()) -> Any:
-        """Declares a dataclass as the node's state, and returns the instance. See `__init__.pyi`. The form without an argument
-        is deprecated, and returns `inspected()`."""
-        if initial is None:
-            return self.inspected()
+    def state(self, initial: Any, *, version: int = 1, exclude: Iterable[str] = ()) -> Any:
+        """Declares a dataclass as the node's state, and returns the instance. See `__init__.pyi`."""
         if self._migration.save is not None or self._migration.load is not None or hasattr(self, "id"):
             raise ValueError(_ONE_STATE)
         root = initial() if isinstance(initial, type) else initial
@@ -198,18 +194,12 @@ class Node:
         place = place_of(caller.f_code, caller.f_lineno)
         return protected(printable(f"the job at {place}") if place else "a job", _current_request)
 
-    def spawn(self, coroutine: Coroutine[Any, Any, None], *, resident: bool = False) -> asyncio.Task[None]:
-        """Runs a coroutine alongside the handlers. Nobody has to wait for it; an exception in it is logged. `resident` marks
-        one that `on_start` or `on_load` starts again. Only swap models 1 to 3 need that mark, to not wait for it."""
+    def spawn(self, coroutine: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
+        """Runs a coroutine alongside the handlers. Nobody has to wait for it; an exception in it is logged."""
         if not IS_COMPONENT and asyncio._get_running_loop() is not loop:
             coroutine.close()
             raise NotRunning("node.spawn needs the host; test it with `start` from glomers.testing")
-        if resident and owner.get() is Owner.AWAITED:
-            context = copy_context()
-            context.run(owner.set, Owner.RESIDENT)
-            task = start_task(coroutine, context=context)
-        else:
-            task = start_task(coroutine)
+        task = start_task(coroutine)
         if not task.done():
             loop.track(task)
         elif task._exception is not None:
@@ -250,7 +240,7 @@ class Node:
         # The tasks of an early start hook continue after `on_load`.
         loop.postpone()
         state = self._migration.prepare()
-        if (with_init and REPEAT_INIT) or self._init is None:
+        if with_init or self._init is None:
             self._initialize(state)
 
     def restore(self, saved: bytes, version: int) -> None:

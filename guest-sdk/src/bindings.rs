@@ -12,7 +12,6 @@ pub mod plugin;
 pub(crate) mod protection;
 #[doc(hidden)]
 pub mod swapping;
-pub mod task_list;
 
 #[cfg(feature = "workload")]
 pub mod judging;

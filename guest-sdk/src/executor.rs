@@ -17,8 +17,7 @@ pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// How `migrate.save` and `tasks.pending` treat a task. With `handover`, the host decides from its
-/// [`Lineage`].
+/// How `migrate.save` treats a task. With `handover`, the host decides from its [`Lineage`].
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Lifetime {
     /// `migrate.save` declines until the task has finished.
@@ -194,17 +193,6 @@ impl Executor {
     /// Whether all handlers and other non-resident tasks have finished.
     pub(crate) fn is_at_rest(&self) -> bool {
         lock(&self.slots).transient == 0
-    }
-
-    /// The name and the lifetime of each task that waits.
-    #[cfg(target_arch = "wasm32")]
-    pub(crate) fn tasks(&self) -> Vec<(String, Lifetime)> {
-        let slots = lock(&self.slots);
-        let waiting = slots.all.iter().filter(|slot| slot.task.is_some());
-        let name = |Spawn { source: at, .. }| format!("the task from {}:{}", at.file(), at.line());
-        waiting
-            .map(|slot| (slot.lineage.spawn.map_or_else(|| "a handler".to_owned(), name), slot.lifetime))
-            .collect()
     }
 
     /// Drops every task, and with them the handles to the node that they hold.

@@ -180,8 +180,6 @@ mod message;
 pub mod migrate;
 mod node;
 mod notify;
-#[cfg(target_arch = "wasm32")]
-mod options;
 mod origin;
 mod random;
 #[cfg(not(target_arch = "wasm32"))]
@@ -241,7 +239,6 @@ macro_rules! __export {
     (inspect: $handler:ty) => { $crate::__export!(inspection: $handler, $crate::Inspect, export_inspection); };
     (migrate: $handler:ty) => {
         $crate::__export!(migration: $handler, $crate::Migrate, export_migration);
-        $crate::__export!(task_list: $handler, $crate::Migrate, export_task_list);
         $crate::__export!(swapping: $handler, $crate::Migrate, export_swapping);
         // A static constructor, which runs before the plugin's unit tests.
         #[cfg(all(test, any(unix, windows)))]

@@ -208,8 +208,6 @@ impl<S> Node<S> {
     ///
     /// - A unit test swaps the node with `testing::Cluster::swap`, which refuses while a non-resident task
     ///   runs.
-    /// - The plugin is swapped by a host that predates the `handover` interface, or by a schedule with
-    ///   `--swap-model` 1 to 3. Both wait for every non-resident task.
     /// - The handler defers its reply. The host counts a non-resident task as part of that handler until the
     ///   request is answered.
     ///

@@ -11,9 +11,8 @@ use crate::bindings::plugin::exports::glomers::node::{batch, events, expiry, nod
 use crate::bindings::plugin::glomers::node::types::{Context as WitContext, Failure};
 use crate::bindings::plugin::glomers::node::{disk, host as imports, kv, oracle};
 use crate::bindings::swapping::exports::glomers::node::handover;
-use crate::bindings::task_list::exports::glomers::node::tasks;
 use crate::error::Error;
-use crate::executor::{Lifetime, lock};
+use crate::executor::lock;
 use crate::handler::Handler;
 use crate::host::{
     CallId, Change, Context, DiskError, Entry, Host, Incoming, Level, Operation, Outcome, RequestId, Store,
@@ -22,7 +21,6 @@ use crate::host::{
 use crate::inspect::Inspect;
 use crate::instance::Instance;
 use crate::migrate::{Migrate, Saved};
-use crate::options::REPEAT_INIT;
 use crate::settings::Settings;
 
 /// Implements the component's exports for its single node, whose handler is `S`.
@@ -152,16 +150,6 @@ impl<S: Migrate> migrate::Guest for Component<S> {
     }
 }
 
-impl<S: Handler> tasks::Guest for Component<S> {
-    fn pending() -> Vec<tasks::Task> {
-        let task = |(name, lifetime): (String, _)| tasks::Task {
-            name,
-            is_from_start: lifetime == Lifetime::FromStart,
-        };
-        instance_of::<S>().node().runtime().executor.tasks().into_iter().map(task).collect()
-    }
-}
-
 /// What `prepare` leaves for `restore`: the context, and the initial state as JSON.
 static PREPARED: Mutex<Option<(Context, Option<String>)>> = Mutex::new(None);
 
@@ -183,8 +171,7 @@ impl<S: Migrate> handover::Guest for Component<S> {
 
     fn prepare(context: WitContext, with_init: bool) -> Result<(), String> {
         let context = begin(context);
-        let initial =
-            (with_init && REPEAT_INIT).then(|| S::init(&context)).transpose().map_err(|error| error.text)?;
+        let initial = with_init.then(|| S::init(&context)).transpose().map_err(|error| error.text)?;
         let initial = initial.as_ref().map(serde_json::to_string).transpose();
         let initial = initial.map_err(|error| format!("the initial state cannot be saved: {error}"))?;
         *lock(&PREPARED) = Some((context, initial));

@@ -126,12 +126,6 @@ pub const Saving = extern struct {
     },
 };
 
-/// `task` in memory.
-pub const Task = extern struct { name: String, is_from_start: bool };
-
-/// `list<task>` in memory.
-pub const Tasks = extern struct { tasks: [*]const Task, count: usize };
-
 /// `work` in memory.
 pub const Work = extern struct {
     name: String,

@@ -79,9 +79,9 @@
 //! their ids.
 //!
 //! The new version runs `init` without effects, then `restore`, then the start hook. A field that `restore` does not set
-//! keeps its value from `init`. The host skips `init` if it cannot repeat it, and always does in swap models 1 to 3, so each
-//! field of the node needs a default. Alternatively, declare `load` with the parameters of `restore`. It runs in place of
-//! `init` and must set the whole node; the host warns that it skips `init`.
+//! keeps its value from `init`. The host skips `init` if it cannot repeat it, so each field of the node needs a default.
+//! Alternatively, declare `load` with the parameters of `restore`. It runs in place of `init` and must set the whole node; the
+//! host warns that it skips `init`.
 
 const std = @import("std");
 
@@ -265,7 +265,6 @@ pub fn after(milliseconds: u32, context: anytype, comptime fire: fn (@TypeOf(con
             return @call(.never_inline, fire, .{given});
         }
     }.then);
-    timers.by_id.get(id).?.milliseconds = milliseconds;
     return .{ .id = id };
 }
 
@@ -286,7 +285,7 @@ pub fn uninterrupted(
 
 /// How many callbacks are waiting for the outcome of a call or for a timer, not counting the work of the start hook.
 pub fn outstanding() usize {
-    return frame.reported_outstanding orelse (calls.awaited + timers.awaited);
+    return calls.awaited + timers.awaited;
 }
 
 /// The monotonic clock, in nanoseconds. In the bench it is simulated.
@@ -322,8 +321,6 @@ pub const frame = struct {
     pub const is_loading = &memory.is_loading;
     pub const is_from_start = &@import("waiting.zig").is_from_start;
     pub const request = &@import("waiting.zig").request;
-    /// Overrides `outstanding` during a snapshot.
-    pub var reported_outstanding: ?usize = null;
     pub const waiting_calls = &calls;
     pub const waiting_timers = &timers;
 };

@@ -8,9 +8,6 @@ const frame = glomers.frame;
 const migrate = @import("migrate.zig");
 const this = @import("this_node.zig");
 
-/// Bounds the attempts if `save` declines for a reason of its own.
-const max_loops: usize = 64;
-
 /// Set by `prepare`.
 var context: glomers.Context = undefined;
 var is_initialized: bool = false;
@@ -19,17 +16,9 @@ var is_initialized: bool = false;
 var saving: abi.Saving = undefined;
 var works: abi.Works = undefined;
 
-/// A `save` that was written for `migrate` declines unless the number of outstanding callbacks is zero, or equals the number
-/// of its own loops. It is therefore asked again with lower values of that count.
 export fn @"glomers:node/handover@0.1.1#snapshot"() *const abi.Saving {
     frame.endEvent();
-    defer frame.reported_outstanding = null;
     saving = migrate.saving();
-    for (0..@min(glomers.outstanding(), max_loops + 1)) |count| {
-        if (saving.is_error or saving.outcome.saved.is_ready) break;
-        frame.reported_outstanding = count;
-        saving = migrate.saving();
-    }
     return &saving;
 }
 

@@ -69,26 +69,6 @@ pub fn read(context: glomers.Context, version: u32, state: glomers.Json, is_init
     return null;
 }
 
-/// The list is in the arena, like the text of `save`.
-export fn @"glomers:node/tasks@0.1.1#pending"() *const abi.Tasks {
-    const of = struct {
-        var result: abi.Tasks = undefined;
-    };
-    const timers = glomers.frame.waiting_timers.by_id.values();
-    const calls = glomers.frame.waiting_calls.by_id.values();
-    // An empty list needs an address in memory too.
-    const tasks = glomers.arena.alloc(abi.Task, timers.len + calls.len + 1) catch glomers.frame.exhausted();
-    for (tasks[0..timers.len], timers) |*task, timer| {
-        const name = std.fmt.allocPrint(glomers.arena, "a timer of {d} ms", .{timer.milliseconds});
-        task.* = .{ .name = .of(name catch glomers.frame.exhausted()), .is_from_start = timer.is_from_start };
-    }
-    for (tasks[timers.len..][0..calls.len], calls) |*task, call| {
-        task.* = .{ .name = .of("a call"), .is_from_start = call.is_from_start };
-    }
-    of.result = .{ .tasks = tasks.ptr, .count = tasks.len - 1 };
-    return &of.result;
-}
-
 pub fn unknown(version: u32) []const u8 {
     const format = "its state has version {d}; this plugin knows versions up to {d}";
     return std.fmt.allocPrint(glomers.gpa, format, .{ version, migration.version }) catch glomers.frame.exhausted();

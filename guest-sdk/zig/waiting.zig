@@ -43,8 +43,6 @@ pub fn Waiting(comptime Event: type) type {
             request: ?u64 = null,
             job: ?*job.Job = null,
             name: []const u8 = "",
-            /// Of a timer.
-            milliseconds: u32 = 0,
         };
 
         /// Keeps a copy of the context until the event comes.

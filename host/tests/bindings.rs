@@ -44,7 +44,7 @@ const PUPPET: &str = "
     }
 ";
 
-const MODULES: [Module; 13] = [
+const MODULES: [Module; 12] = [
     Module {
         test_plugin: Some("puppet"),
         joined: Some(PUPPET),
@@ -53,7 +53,6 @@ const MODULES: [Module; 13] = [
     Module { test_plugin: Some("saboteur"), ..module("node.wit", "bindings", "plugin", "export", None) },
     Module { joined: Some(PLUGIN), ..module("node.wit", "plugin", "plugin", "export_plugin", None) },
     module("node.wit", "migration", "migratable", "export_migration", Some(TYPES_OF_NODES)),
-    module("node.wit", "task_list", "task-listing", "export_task_list", None),
     module("node.wit", "swapping", "swappable", "export_swapping", Some(TYPES_OF_NODES)),
     module("node.wit", "protection", "job-protection", "export_protection", Some(TYPES_OF_NODES)),
     module("node.wit", "inspection", "inspectable", "export_inspection", Some(TYPES_OF_NODES)),

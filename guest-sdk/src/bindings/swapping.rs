@@ -12,7 +12,7 @@ pub mod exports {
     pub mod glomers {
         pub mod node {
             /// Optional: lets the host decide when a guest is swapped, and start its successor in steps. The host then uses it in
-            /// place of `migrate` and `tasks`. The guest must still export `migrate`, for older hosts and stored schedules, and both
+            /// place of `migrate`. The guest must still export `migrate`, because the host also calls `migrate.save`, and both
             /// interfaces must use the same states.
             ///
             /// The host calls `prepare`, `restore` and `start` on a successor once each, in that order. It may call `pending` at any

@@ -15,20 +15,18 @@ fn build(fixtures: &Fixtures, project: &str) {
     fs::rename(built, fixtures.path(&format!("plugins/{project}.wasm"))).unwrap();
 }
 
-/// Calls `check` for each release, with its project in the directory `released`.
-fn with_projects(language: &str, check: impl Fn(&Fixtures)) {
+/// Calls `check` with the released project in the directory `released`.
+fn with_project(language: &str, check: impl Fn(&Fixtures)) {
     with_language(language, |_| {
-        for fixtures in Fixtures::since("c4e64b01") {
-            let archive = format!("projects/{language}.tar");
-            let status = Command::new("tar").args(["-xmf", &archive]).current_dir(fixtures.path("")).status();
-            assert!(status.unwrap().success(), "{archive}");
-            check(&fixtures);
-        }
+        let (fixtures, archive) = (Fixtures::of("e0fd5571"), format!("projects/{language}.tar"));
+        let status = Command::new("tar").args(["-xmf", &archive]).current_dir(fixtures.path("")).status();
+        assert!(status.unwrap().success(), "{archive}");
+        check(&fixtures);
     });
 }
 
 fn assert_swaps(language: &str, source: &str) {
-    with_projects(language, |fixtures| {
+    with_project(language, |fixtures| {
         fixtures.run(&format!("new current --lang {language}"), 0);
         fs::copy(fixtures.path("released").join(source), fixtures.path("current").join(source)).unwrap();
         build(fixtures, "released");
@@ -36,10 +34,8 @@ fn assert_swaps(language: &str, source: &str) {
         let (released, current) = ("plugins/released.wasm", "plugins/current.wasm");
         for (from, to) in [(released, released), (released, current), (current, released)] {
             assert_swaps_in_outage(fixtures, from, to, "");
-            // Only an older Go SDK cannot defer its timers.
-            let stops_clock = language == "go" && from == released && fixtures.is_before("ac518f71");
             let log = fixtures.read("store/latest/node-logs/n0.log");
-            assert_eq!(log.contains("and rebuild it"), stops_clock, "{log}");
+            assert!(!log.contains("and rebuild it"), "{log}");
         }
     });
 }
@@ -47,7 +43,7 @@ fn assert_swaps(language: &str, source: &str) {
 #[test]
 #[ignore = "suite: js"]
 fn a_javascript_plugin_whose_init_polls_and_writes_swaps() {
-    with_projects("js", |fixtures| {
+    with_project("js", |fixtures| {
         fs::write(fixtures.path("released/plugin.js"), include_str!("sources/poller.js")).unwrap();
         build(fixtures, "released");
         assert_swaps_in_outage(fixtures, "plugins/released.wasm", "plugins/released.wasm", "");

@@ -1,4 +1,4 @@
-//! `host new .` updates the SDK of a project, keeps the user's edits, and keeps its order of `init` and `load`.
+//! `host new .` updates the SDK of a project, and keeps the user's edits. A copy that may skip `init` in a swap is refused.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -14,9 +14,9 @@ use glomers_toolchains::Language;
 use super::adoption::{contents, edit, refusal, repository};
 use super::support::{build_source, host_ok, new_project};
 
-/// Unpacks a project that a release has created.
-fn released(place: &Path, release: &str, language: &str) -> PathBuf {
-    let archive = root().join(format!("host/tests/compatibility/{release}/projects/{language}.tar.gz"));
+/// Unpacks a project of the last release with `REPEAT_INIT`.
+fn released(place: &Path, language: &str) -> PathBuf {
+    let archive = root().join(format!("host/tests/compatibility/e0fd5571/projects/{language}.tar.gz"));
     tar::Archive::new(GzDecoder::new(fs::File::open(archive).unwrap())).unpack(place).unwrap();
     place.join("released")
 }
@@ -36,20 +36,17 @@ fn update(project: &Path) -> String {
 #[test]
 fn a_released_project_gets_the_sdk_of_a_new_one() {
     for language in ["c", "cpp", "zig", "go", "js", "python"] {
-        for (release, line_end) in [("c4e64b01", "\r\n"), ("939cb437", "\n")] {
+        for line_end in ["\r\n", "\n"] {
             let place = tempfile::tempdir().unwrap();
-            let project = released(place.path(), release, language);
+            let project = released(place.path(), language);
             contents(&project).keys().for_each(|file| edit(file, "\n", line_end));
             let mut expected = files(&project);
             expected.retain(|path, _| !path.starts_with("glomers"));
-            for (path, mut text) in files(&new_project(place.path(), "fresh", language).join("glomers")) {
-                if release == "c4e64b01" && path.file_stem().unwrap() == "options" {
-                    text = text.replace("true", "false").replace("True", "False");
-                }
+            for (path, text) in files(&new_project(place.path(), "fresh", language).join("glomers")) {
                 expected.insert(Path::new("glomers").join(path), text.replace('\n', line_end));
             }
             let output = update(&project);
-            assert!(files(&project) == expected, "{language} of {release}: {output}");
+            assert!(files(&project) == expected, "{language}: {output}");
         }
     }
 }
@@ -57,9 +54,9 @@ fn a_released_project_gets_the_sdk_of_a_new_one() {
 #[test]
 fn edits_stay_or_get_a_backup() {
     let place = tempfile::tempdir().unwrap();
-    let project = released(place.path(), "c4e64b01", "js");
+    let project = released(place.path(), "js");
     let sdk = project.join("glomers");
-    for name in ["node.js", "node.js.orig", "utf8.js", "mine.js", "dropped.js"] {
+    for name in ["node.js", "node.js.orig", "utf8.js", "mine.js", "options.js"] {
         fs::write(sdk.join(name), name).unwrap();
     }
     let output = update(&project);
@@ -68,21 +65,20 @@ fn edits_stay_or_get_a_backup() {
         ("node.js.orig", "node.js.orig"),
         ("utf8.js", "utf8.js"),
         ("mine.js", "mine.js"),
-        ("dropped.js.orig", "dropped.js"),
+        ("options.js.orig", "options.js"),
     ] {
         assert_eq!(fs::read_to_string(sdk.join(now)).unwrap(), before);
     }
-    for part in ["node.js.orig.orig", "utf8.js: kept", "REPEAT_INIT = false"] {
+    for part in ["node.js.orig.orig", "utf8.js: kept"] {
         assert!(output.contains(part), "{output}");
     }
 }
 
 #[test]
-fn a_later_update_follows_the_list_of_checksums_and_keeps_the_setting() {
+fn an_update_follows_the_list_of_checksums() {
     let place = tempfile::tempdir().unwrap();
     let project = new_project(place.path(), "mine", "rust");
     let sdk = project.join("guest-sdk");
-    edit(&sdk.join("src/options.rs"), "true", "false");
     let mut expected = files(&project);
     // This version has other names for two files, and the user has edited one of them.
     for name in ["kv", "join"] {
@@ -96,6 +92,54 @@ fn a_later_update_follows_the_list_of_checksums_and_keeps_the_setting() {
     assert!(files(&project) == expected, "{output}");
 }
 
+/// Both an update and a build fail with this advice, and change nothing.
+fn assert_refused(project: &Path, advice: &str) {
+    let before = files(project);
+    for arguments in [&["new", "."][..], &["build"]] {
+        let message = refusal(project, arguments);
+        assert!(message.contains("load hook") && message.contains(advice), "{message}");
+    }
+    assert!(files(project) == before);
+}
+
+#[test]
+fn a_copy_that_skips_init_is_refused_until_the_setting_is_on() {
+    for (language, file, [on, off]) in [
+        ("go", "options.go", ["= true", "= false"]),
+        ("js", "options.js", ["= true", "= false"]),
+        ("python", "options.py", ["= True", "= False"]),
+    ] {
+        let place = tempfile::tempdir().unwrap();
+        let project = released(place.path(), language);
+        let options = project.join("glomers").join(file);
+        edit(&options, on, off);
+        assert_refused(&project, "turn that setting on");
+        edit(&options, off, on);
+        update(&project);
+        assert!(!options.exists());
+    }
+    let place = tempfile::tempdir().unwrap();
+    let project = new_project(place.path(), "mine", "rust");
+    fs::write(project.join("guest-sdk/src/options.rs"), "pub(crate) const REPEAT_INIT: bool = false;")
+        .unwrap();
+    assert_refused(&project, "turn that setting on");
+}
+
+#[test]
+fn a_copy_without_checksums_is_refused_until_it_is_empty() {
+    for (language, folder) in [("rust", "guest-sdk"), ("go", "glomers"), ("c", "glomers")] {
+        let place = tempfile::tempdir().unwrap();
+        let project = new_project(place.path(), "mine", language);
+        let (expected, sdk) = (files(&project), project.join(folder));
+        fs::remove_file(sdk.join("checksums.txt")).unwrap();
+        assert_refused(&project, "move all files out of");
+        fs::remove_dir_all(&sdk).unwrap();
+        fs::create_dir(&sdk).unwrap();
+        let output = update(&project);
+        assert!(files(&project) == expected, "{language}: {output}");
+    }
+}
+
 #[test]
 fn a_directory_without_an_sdk_gets_advice() {
     for (files, advice) in [
@@ -105,7 +149,8 @@ fn a_directory_without_an_sdk_gets_advice() {
         ),
         (&[("main.py", "")], "for_python.md#porting-a-program"),
         (&[("echo.mjs", "")], "for_javascript.md#porting-a-program"),
-        (&[("plugin.py", ""), ("glomers/__init__.py", ""), ("glomers/node.py", "")], "no copy of the SDK"),
+        (&[("plugin.py", ""), ("glomers/__init__.py", ""), ("glomers/node.py", "")], "or no copy"),
+        (&[("plugin.py", "")], "no copy of the SDK"),
         (&[], "to create one"),
     ] {
         let message = refusal(repository(files).path(), &["new", "."]);
@@ -126,25 +171,21 @@ fn inits_after_a_swap(place: &Path, language: &Language) -> u64 {
 
 #[test]
 #[ignore = "suite: go js python"]
-fn a_project_keeps_the_order_of_its_release() {
+fn an_updated_project_repeats_init_in_a_swap() {
     for language in ["go", "js", "python"] {
         with_language(language, |language| {
-            for (release, inits) in [("c4e64b01", 0), ("939cb437", 1)] {
-                let place = tempfile::tempdir().unwrap();
-                update(&released(place.path(), release, language.name));
-                assert_eq!(inits_after_a_swap(place.path(), language), inits, "{release}");
-            }
+            let place = tempfile::tempdir().unwrap();
+            update(&released(place.path(), language.name));
+            assert_eq!(inits_after_a_swap(place.path(), language), 1);
         });
     }
 }
 
 #[test]
 #[ignore = "suite: rust"]
-fn the_setting_selects_the_order_in_rust() {
+fn a_rust_project_repeats_init_in_a_swap() {
     with_language("rust", |language| {
         let place = tempfile::tempdir().unwrap();
         assert_eq!(inits_after_a_swap(place.path(), language), 1);
-        edit(&place.path().join("released/guest-sdk/src/options.rs"), "true", "false");
-        assert_eq!(inits_after_a_swap(place.path(), language), 0);
     });
 }

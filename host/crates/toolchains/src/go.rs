@@ -136,11 +136,6 @@ impl Compiler {
         ];
         let losses = Vec::from_iter(parts.into_iter().filter(|(fits, _)| !fits).map(|(_, loss)| loss));
         COMPILER.warn_of_losses(&self.go.version, &losses, SDK_RISK);
-        if self.tags.contains(&links::TAG)
-            && let Some(sdk) = sdk_in_use(&self.directory)
-        {
-            links::warn_of_old_sdk(&sdk, minor);
-        }
     }
 
     /// A command that runs `go` with the plugin's settings.

@@ -11,7 +11,7 @@ use glomers_runtime::sandbox::file_lock::FileLock;
 use super::inputs::Inputs;
 use super::profile::Profile;
 use super::program::quoted;
-use super::project::LostSdk;
+use super::project::{LostSdk, refuse_early_sdk};
 use super::tool::{Found, Missing, Tool};
 use super::{cargo, files, js, language_of};
 
@@ -154,6 +154,7 @@ impl Source {
     /// Compiles the plugin under a lock that excludes concurrent builds of it.
     pub(super) fn compile(&self) -> Result<Compiled> {
         let language = language_of(&self.dir)?;
+        refuse_early_sdk(&self.dir, language)?;
         // A crate needs no lock here, because Cargo locks its own builds.
         let _lock = (language.packaging == Packaging::Directory).then(|| self.lock()).transpose()?;
         let began = watch::now();

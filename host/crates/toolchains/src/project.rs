@@ -2,6 +2,7 @@
 
 mod adoption;
 mod checksums;
+mod early_sdk;
 mod go_edits;
 pub(crate) mod go_manifest;
 mod repair;
@@ -17,8 +18,8 @@ use glomers_protocol::with_command_name;
 pub use self::adoption::{Adoption, adopt};
 pub(crate) use self::checksums::with_checksums;
 pub(crate) use self::repair::LostSdk;
-pub(crate) use self::update::sdk_of;
 pub use self::update::{Update, update_sdk};
+pub(crate) use self::update::{refuse_early_sdk, sdk_of};
 use super::cargo::{self, workspace_with_sdk};
 use super::files::{self, File};
 use super::language::{Language, Packaging, Place};

@@ -70,11 +70,10 @@ async def check_tasks(_: Message) -> dict[str, str]:
         loop.call_soon(order.append, "cancelled").cancel()
 
     label.set("parent")
-    for resident in False, True:
-        order.clear()
-        weakref.finalize(node.spawn(child(), resident=resident), order.append, "released")
-        for _turn in range(2):
-            await asyncio.sleep(0)
-            order.append(label.get())
-        assert order == ["parent", "parent", "child", "released", "parent"], order
+    order.clear()
+    weakref.finalize(node.spawn(child()), order.append, "released")
+    for _turn in range(2):
+        await asyncio.sleep(0)
+        order.append(label.get())
+    assert order == ["parent", "parent", "child", "released", "parent"], order
     return {"type": "ok"}

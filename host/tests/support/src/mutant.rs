@@ -163,7 +163,8 @@ fn sources(plugin: &str) -> Result<Sources> {
         take(&dir.join("Cargo.toml"), &mut sources)?;
         take(&dir.join("src"), &mut sources)?;
     }
-    for path in ["wit", "Cargo.lock", "rust-toolchain.toml"] {
+    // By `contract.h`, a build tells the SDK's own source from a project's copy.
+    for path in ["wit", "guest-sdk/abi/contract.h", "Cargo.lock", "rust-toolchain.toml"] {
         take(Path::new(path), &mut sources)?;
     }
     sources.insert("Cargo.toml".into(), manifest(plugin)?);

@@ -19,7 +19,7 @@ use crate::tool::Found;
 use crate::vendored_sdk::{self, SDK_DIR};
 use crate::{c, compiler, subprocess};
 
-/// The SDK's header that includes nlohmann::json. Older SDKs lack it.
+/// The SDK's header that includes nlohmann::json.
 const JSON_HEADER: &str = "json_library.hpp";
 
 /// The flags for precompiling a header. They omit timestamps, so the result stays valid when the same tools

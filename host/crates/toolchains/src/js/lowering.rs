@@ -20,8 +20,8 @@ pub(crate) const GENERATOR_RETURN: Patch = Patch {
     loss: "an async generator that is left early may skip the code after an `await` in its `finally`",
 };
 
-/// Makes esbuild's `__async` helper call the SDK's faster implementation, `Promise._callAsync`, if it exists.
-/// Older SDKs lack it.
+/// Makes esbuild's `__async` helper call the SDK's faster implementation, `Promise._callAsync`, unless the
+/// plugin has replaced `Promise`.
 pub(super) const FAST_ASYNC: Patch = Patch {
     helper: "__async",
     old: "var __async = (__this, __arguments, generator) => {\n  return ",

@@ -8,7 +8,7 @@ use super::bindings::is_name_char;
 use super::split_exports;
 
 /// The SDK module that defines `glomersReadCode`, the global function that receives the plugin's source
-/// code. Older SDKs lack that function.
+/// code.
 const READER: &str = "state/declared.js";
 
 /// The size limit for a module whose source is passed to the SDK. A larger module is generated code or data,

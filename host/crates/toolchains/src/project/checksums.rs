@@ -8,10 +8,6 @@ use crate::files::File;
 /// The name of the file that lists the checksums in a project's copy of the SDK.
 pub(super) const LIST: &str = "checksums.txt";
 
-/// A table of file checksums for the old SDK releases that did not include a `checksums.txt`. It has one row
-/// per file and one column per release.
-const RELEASED: &str = include_str!("released_sdks.txt");
-
 /// The checksums of one version of an SDK, by path.
 pub(super) type Version = BTreeMap<PathBuf, String>;
 
@@ -42,18 +38,4 @@ pub(super) fn parse(list: &str) -> Version {
     rows.filter(|(_, path)| Path::new(path).components().all(|part| matches!(part, Component::Normal(_))))
         .map(|(checksum, path)| (path.into(), checksum.to_owned()))
         .collect()
-}
-
-/// Returns the file checksums of each SDK release in `released_sdks.txt`. `folders` names the directories of
-/// `guest-sdk` that make up one language's SDK.
-pub(super) fn released(folders: &[&str]) -> Vec<Version> {
-    let mut versions = BTreeMap::<usize, Version>::new();
-    let rows = RELEASED.lines().filter_map(|line| line.split_once('/'));
-    let rows = rows.filter(|(folder, _)| folders.contains(folder)).filter_map(|(_, row)| row.split_once(' '));
-    for (path, columns) in rows {
-        for (release, checksum) in columns.split(' ').enumerate().filter(|(_, checksum)| *checksum != "-") {
-            versions.entry(release).or_default().insert(path.into(), checksum.to_owned());
-        }
-    }
-    versions.into_values().collect()
 }

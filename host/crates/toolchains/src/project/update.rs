@@ -10,9 +10,9 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 
-use super::LostSdk;
 use super::checksums::{self, LIST, Version, checksum, with_checksums};
 use super::go_manifest::Manifest;
+use super::{LostSdk, early_sdk};
 use crate::files::{File, from_here, replace_file};
 use crate::language::{Language, Packaging};
 use crate::program::enclosing;
@@ -33,7 +33,7 @@ pub struct Update {
 /// Updates the SDK of the project in `project`. Returns `None` if it has no copy of the SDK.
 pub fn update_sdk(project: &Path, language: &Language) -> Result<Option<Update>> {
     let project = crate::canonical(project)?;
-    let mut files = with_checksums(match language.packaging {
+    let files = with_checksums(match language.packaging {
         Packaging::Crate => rust::sdk_files()?,
         Packaging::Directory => vendored_sdk::embedded(language.sdk_folders)?,
     });
@@ -41,20 +41,12 @@ pub fn update_sdk(project: &Path, language: &Language) -> Result<Option<Update>>
     let Some(dir) = locate(&project, language) else {
         return Ok(repair.map(|note| Update { dir: project, is_changed: true, notes: vec![note] }));
     };
-    let copy = SdkCopy::read(&dir, language, &files)?;
-    if !copy.is_sdk() {
-        return Ok(None);
+    if fs::read_dir(&dir).with_context(|| format!("cannot read {}", dir.display()))?.next().is_some() {
+        early_sdk::refuse(&dir)?;
     }
+    let copy = SdkCopy::read(&dir, &files)?;
     let mut update = Update { dir, is_changed: repair.is_some(), notes: Vec::from_iter(repair) };
-    let is_obsolete =
-        |path: &&PathBuf| files.iter().all(|file| file.path != **path) && copy.came_with_sdk(path);
-    let obsolete: Vec<_> = copy.texts.keys().filter(is_obsolete).collect();
-    // Write the SDK's `options` source file first. Its settings depend on which SDK version the project had
-    // before, and that cannot be detected once the other files are updated.
-    for options in files.extract_if(.., |file| file.path.with_extension("").ends_with("options")) {
-        update.set_options(&copy, options)?;
-    }
-    for path in obsolete {
+    for path in copy.texts.keys().filter(|path| files.iter().all(|file| file.path != **path)) {
         update.back_up(&copy, path)?;
         let file = update.dir.join(path);
         fs::remove_file(&file).with_context(|| format!("cannot remove {}", file.display()))?;
@@ -68,6 +60,11 @@ pub fn update_sdk(project: &Path, language: &Language) -> Result<Option<Update>>
             .push("run `go mod vendor` or `go work vendor`, because vendor/ has the old SDK".to_owned());
     }
     Ok(Some(update))
+}
+
+/// Fails with the upgrade step if the project's copy of the SDK is too old to build with.
+pub(crate) fn refuse_early_sdk(project: &Path, language: &Language) -> Result<()> {
+    locate(project, language).map_or(Ok(()), |dir| early_sdk::refuse(&dir))
 }
 
 /// Returns the directory of the SDK that the project builds with. Returns `None` if that SDK is part of the
@@ -98,64 +95,29 @@ pub(crate) fn sdk_of(project: &Path, language: &Language) -> Option<PathBuf> {
 
 /// A project's copy of the SDK before the update.
 struct SdkCopy {
-    /// The text of each file in the project's SDK directory, by relative path. Files that belong to no
-    /// version of the SDK are omitted.
+    /// The text of each file in the project's SDK directory, by relative path. Files that belong to
+    /// neither its version of the SDK nor the new one are omitted.
     texts: BTreeMap<PathBuf, String>,
-    /// The checksums of all known versions of the SDK.
-    versions: Vec<Version>,
-    /// The SDK versions that this copy probably came from: those whose checksums match the most files.
-    origins: Vec<Version>,
+    /// The checksums of the version that this copy came from.
+    origin: Version,
 }
 
 impl SdkCopy {
-    fn read(dir: &Path, language: &Language, new: &[File]) -> Result<SdkCopy> {
-        let listed = fs::read_to_string(dir.join(LIST)).ok().map(|list| checksums::parse(&list));
-        let mut versions = checksums::released(language.sdk_folders);
-        versions.extend(listed.clone());
-        let paths: BTreeSet<_> =
-            versions.iter().flat_map(Version::keys).chain(new.iter().map(|file| &file.path)).collect();
+    fn read(dir: &Path, new: &[File]) -> Result<SdkCopy> {
+        let origin = checksums::parse(&fs::read_to_string(dir.join(LIST)).unwrap_or_default());
+        let paths: BTreeSet<_> = origin.keys().chain(new.iter().map(|file| &file.path)).collect();
         let mut texts = BTreeMap::new();
         for path in paths.into_iter().filter(|path| dir.join(path).is_file()) {
             let file = dir.join(path);
             let bytes = fs::read(&file).with_context(|| format!("cannot read {}", file.display()))?;
             texts.insert(path.clone(), String::from_utf8_lossy(&bytes).into_owned());
         }
-        let found: Version = texts.iter().map(|(path, text)| (path.clone(), checksum(text))).collect();
-        let matches =
-            |version: &Version| version.iter().filter(|(path, sum)| found.get(*path) == Some(sum)).count();
-        let best_match_count = versions.iter().map(matches).max().unwrap_or_default();
-        // Prefer the version that the SDK directory's `checksums.txt` describes, unless another version
-        // matches more files. The user may have replaced the files with those of another release.
-        let origins = match listed {
-            Some(listed) if matches(&listed) == best_match_count => vec![listed],
-            _ => versions.iter().filter(|version| matches(version) == best_match_count).cloned().collect(),
-        };
-        Ok(SdkCopy { texts, versions, origins })
-    }
-
-    /// Whether the directory contains more than half of the files of any one SDK version. This distinguishes
-    /// the SDK from a user's own package that has the same directory name.
-    fn is_sdk(&self) -> bool {
-        let present =
-            |version: &Version| version.keys().filter(|path| self.texts.contains_key(*path)).count();
-        self.versions.iter().any(|version| 2 * present(version) > version.len())
+        Ok(SdkCopy { texts, origin })
     }
 
     fn is_edited(&self, path: &Path) -> bool {
-        let is_known = |sum: String| self.versions.iter().any(|version| version.get(path) == Some(&sum));
-        path != Path::new(LIST) && self.texts.get(path).is_some_and(|text| !is_known(checksum(text)))
-    }
-
-    /// Whether a file came with the SDK, and is not one that the user has added.
-    fn came_with_sdk(&self, path: &Path) -> bool {
-        !self.is_edited(path) || self.origins.iter().any(|origin| origin.contains_key(path))
-    }
-
-    /// Whether this copy of the SDK can run `init` again when a running plugin is replaced by a new build.
-    /// Such a copy mentions the WIT parameter `with-init`. A text search is used instead of checksums,
-    /// because the user may have reformatted the files.
-    fn can_repeat_init(&self) -> bool {
-        self.texts.values().any(|text| text.contains("with_init") || text.contains("withInit"))
+        let differs = |text: &String| self.origin.get(path) != Some(&checksum(text));
+        path != Path::new(LIST) && self.texts.get(path).is_some_and(differs)
     }
 
     fn has_crlf(&self) -> bool {
@@ -164,31 +126,12 @@ impl SdkCopy {
 }
 
 impl Update {
-    /// Writes the SDK's options file, with a setting that preserves the project's current behavior. The
-    /// setting controls whether a plugin that replaces a running version calls `init` before loading the
-    /// saved state. The C, C++ and Zig SDKs have no options file, because the plugin's own source makes that
-    /// choice.
-    fn set_options(&mut self, copy: &SdkCopy, mut options: File) -> Result<()> {
-        let has_setting = |text: &String| text.contains("REPEAT_INIT") || text.contains("repeatInit");
-        if !copy.can_repeat_init() {
-            options.text = options.text.replace("= true", "= false").replace("= True", "= False");
-            self.notes.push(format!(
-                "{}: `{}` keeps this project's order, in which a hot swap loads the state in place of `init`",
-                from_here(&self.dir.join(&options.path)),
-                options.text.lines().find(|line| line.contains(" = ")).unwrap_or_default()
-            ));
-        } else if copy.texts.get(&options.path).is_some_and(has_setting) {
-            return Ok(());
-        }
-        self.write(copy, &options)
-    }
-
     fn merge(&mut self, copy: &SdkCopy, file: &File) -> Result<()> {
         let (path, sum) = (&file.path, checksum(&file.text));
         if copy.texts.get(path).is_some_and(|old| checksum(old) == sum) {
             return Ok(());
         }
-        if copy.is_edited(path) && copy.origins.iter().all(|origin| origin.get(path) == Some(&sum)) {
+        if copy.is_edited(path) && copy.origin.get(path) == Some(&sum) {
             self.notes.push(format!("{}: kept your edits", from_here(&self.dir.join(path))));
             return Ok(());
         }

@@ -9,7 +9,6 @@ use sdk::bindings::migration::exports::glomers::node::migrate as migration;
 use sdk::bindings::plugin::exports::glomers::node::{batch, events, expiry, node};
 use sdk::bindings::plugin::glomers::node::types::{Context as Introduction, Failure};
 use sdk::bindings::swapping::exports::glomers::node::handover;
-use sdk::bindings::task_list::exports::glomers::node::tasks;
 use sdk::wasm::Component;
 
 // The chapters say `guest_sdk`, and get the SDK with another `export!`.
@@ -25,7 +24,6 @@ macro_rules! export {
     (@migrate $node:ident $component:ty) => {
         $node.save = <$component as super::migration::Guest>::save;
         $node.load = <$component as super::migration::Guest>::load;
-        $node.pending = <$component as super::tasks::Guest>::pending;
         $node.snapshot = <$component as super::handover::Guest>::snapshot;
         $node.work = <$component as super::handover::Guest>::pending;
         $node.prepare = <$component as super::handover::Guest>::prepare;
@@ -49,7 +47,6 @@ struct Exports {
     state: fn() -> String,
     save: fn() -> Result<Option<migration::Saved>, String>,
     load: fn(Introduction, migration::Saved) -> Result<(), String>,
-    pending: fn() -> Vec<tasks::Task>,
     snapshot: fn() -> Result<Option<handover::State>, String>,
     work: fn() -> Vec<handover::Work>,
     prepare: fn(Introduction, bool) -> Result<(), String>,
@@ -67,7 +64,6 @@ const NO_EXPORTS: Exports = Exports {
     state: || "null".to_owned(),
     save: not_swappable,
     load: |_, _| not_swappable(),
-    pending: Vec::new,
     snapshot: not_swappable,
     work: Vec::new,
     prepare: |_, _| not_swappable(),
@@ -155,12 +151,6 @@ impl migration::Guest for Chosen {
     }
 }
 
-impl tasks::Guest for Chosen {
-    fn pending() -> Vec<tasks::Task> {
-        (chosen().pending)()
-    }
-}
-
 impl handover::Guest for Chosen {
     fn snapshot() -> Result<Option<handover::State>, String> {
         (chosen().snapshot)()
@@ -191,4 +181,3 @@ sdk::bindings::plugin::export_plugin!(Chosen with_types_in sdk::bindings::plugin
 sdk::bindings::inspection::export_inspection!(Chosen with_types_in sdk::bindings::inspection);
 sdk::bindings::migration::export_migration!(Chosen with_types_in sdk::bindings::migration);
 sdk::bindings::swapping::export_swapping!(Chosen with_types_in sdk::bindings::swapping);
-sdk::bindings::task_list::export_task_list!(Chosen with_types_in sdk::bindings::task_list);

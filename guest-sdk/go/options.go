@@ -1,7 +1,0 @@
-package glomers
-
-// The project's settings for the SDK. You may edit this file, and `host new .` keeps it.
-
-// Whether a hot swap repeats the handler of "init" before it loads the state. If not, loading takes its place,
-// which suits a plugin whose setup must run only once.
-const repeatInit = true
