@@ -50,7 +50,6 @@ fn trial() -> Trial {
         plugin,
         successor: None,
         setup,
-        swap_model: glomers_runtime::node::SwapModel::CURRENT,
         optimizer: None,
     };
     Trial::new(test, Arc::new(subject)).expect("the options suit it")

@@ -237,7 +237,6 @@ fn exceeding_the_memory_limit_is_a_typed_cause() {
         plugin,
         successor: None,
         setup: spec.setup(),
-        swap_model: glomers_runtime::node::SwapModel::CURRENT,
         optimizer: None,
     });
     let trial = spec.trial_on(spec.test(Definition::BuiltIn("g-set"), Seed(1)).unwrap(), subject).unwrap();
