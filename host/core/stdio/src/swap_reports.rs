@@ -46,7 +46,7 @@ pub struct Crash {
 }
 
 impl From<Trap> for Crash {
-    fn from(Trap { reason, frames }: Trap) -> Crash {
+    fn from(Trap { reason, frames, .. }: Trap) -> Crash {
         Crash { reason, frames }
     }
 }

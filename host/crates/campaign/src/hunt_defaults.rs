@@ -16,11 +16,11 @@ use glomers_simulator::random::Seed;
 use glomers_simulator::strategies::Delay;
 use glomers_simulator::{Run, Strict, Test};
 
+use crate::Loader;
 use crate::trial::Trial;
 use crate::trial::declared::{DECLARED, declared_settings};
 use crate::trial::spec::{LivenessMode, TestSpec};
 use crate::trial::swarm::{DEFAULT_STRATEGIES, Parts};
-use crate::Loader;
 
 /// The maximum virtual duration of the trial runs that detect whether nodes use their disk or a service.
 const GLANCE: Duration = Duration::from_secs(5);

@@ -100,8 +100,6 @@ struct Slot {
     /// The thread that reads the node's stderr until EOF.
     stderr_reader: Option<thread::JoinHandle<()>>,
     lines: u64,
-    /// Whether the node ran the host's own executable and exited because it could not allocate memory.
-    lacked_memory: bool,
     flood: Flood,
 }
 
@@ -145,7 +143,6 @@ impl Processes {
             log: Arc::default(),
             stderr_reader: None,
             lines: 0,
-            lacked_memory: false,
             flood: Flood { second: 0, lines: 0 },
         };
         let nodes = names.iter().map(slot).collect();
@@ -242,13 +239,13 @@ impl Processes {
             EventKind::Line(line) => line,
             EventKind::StartFailed(error) => {
                 let reason = self.program.cannot_start(&error);
-                return take(node, Output::Death(Death { reason, details: Vec::new() }));
+                return take(node, Output::Death(Death { reason, details: Vec::new(), cause: None }));
             }
             EventKind::SwapFailed(error) => {
                 return take(node, Output::Swap(Err(format!("the test cannot request the swap: {error}"))));
             }
             EventKind::SetupFailed(reason) => {
-                return take(node, Output::Death(Death { reason, details: Vec::new() }));
+                return take(node, Output::Death(Death { reason, details: Vec::new(), cause: None }));
             }
             EventKind::Deaf => {
                 let text = format!(
@@ -288,7 +285,6 @@ impl Processes {
         self.kill(node);
         let lacked_memory = status.and_then(|status| status.code()) == Some(shortage::EXIT_STATUS.into())
             && std::env::current_exe().is_ok_and(|host| host == self.program.file);
-        self.nodes[node].lacked_memory = lacked_memory;
         let reason = match status {
             _ if lacked_memory => "could not be run".to_owned(),
             None => "it closed its standard output".to_owned(),
@@ -301,7 +297,11 @@ impl Processes {
         let words = log.last_words(&self.names[node]).map(|words| format!("; last log line: {words}"));
         let note = self.program.note().map(|note| format!("note: {note}"));
         let details = note.into_iter().chain(log.written().tail).collect();
-        Death { reason: reason + &words.unwrap_or_default(), details }
+        Death {
+            reason: reason + &words.unwrap_or_default(),
+            details,
+            cause: lacked_memory.then_some(TrapCause::Unsupported),
+        }
     }
 
     /// Waits until a dead process's stderr has been read to EOF. The wait is bounded, because a surviving
@@ -403,10 +403,6 @@ impl Cluster for Processes {
             self.on_receive(event);
         }
         self.now_ns()
-    }
-
-    fn trap_cause(&self, node: usize) -> Option<TrapCause> {
-        self.nodes[node].lacked_memory.then_some(TrapCause::Unsupported)
     }
 
     fn written(&mut self, node: usize) -> Written {

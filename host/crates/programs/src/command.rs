@@ -4,8 +4,7 @@ use std::sync::{Arc, OnceLock};
 
 use anyhow::{Result, anyhow, bail, ensure};
 use glomers_runtime::sandbox::for_tools::{
-    HEAP_OVERHEAD, Tier, Tiers, cached_module, exception_message, is_heap_exhausted, is_uncaught,
-    unsupported_proposal,
+    HEAP_OVERHEAD, Tier, Tiers, exception_message, is_heap_exhausted, is_uncaught, unsupported_proposal,
 };
 use glomers_runtime::sandbox::{Cache, Sandbox, shared_engines, shortage};
 use wasmtime::{AsContextMut, Extern, ExternType, Linker, MemoryType, Module, SharedMemory, Store};
@@ -47,7 +46,7 @@ impl Command {
             let unsupported = || Some(format!("this module {}", unsupported_proposal(wasm, features?)?));
             shortage::explain(&error).or_else(unsupported).map_or_else(|| invalid(&error), anyhow::Error::msg)
         };
-        Command::link(sandbox, cached_module(cache, sandbox.engine(), wasm).map_err(explain)?)
+        Command::link(sandbox, cache.module(sandbox.engine(), wasm).map_err(explain)?)
     }
 
     fn link(sandbox: &'static Sandbox, module: Module) -> Result<Command> {

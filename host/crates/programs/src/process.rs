@@ -5,7 +5,7 @@ use std::task::{Context, Poll, Waker};
 
 use glomers_protocol::interface::Origin;
 use glomers_runtime::node::disk::Contents;
-use glomers_runtime::sandbox::for_tools::{deadline, depends_on_tier};
+use glomers_runtime::sandbox::for_tools::depends_on_tier;
 
 use super::descriptors::Stream;
 use super::executable::{Executable, Fiber, Launcher};
@@ -29,7 +29,7 @@ impl Process {
     /// Nothing runs before [`Process::run`].
     pub fn new(executable: &Executable, options: &Options, seed: u64, disk: &Contents) -> Process {
         let launcher = executable.launcher();
-        let deadline = deadline(launcher.sandbox(), options.limits.event_timeout);
+        let deadline = launcher.sandbox().deadline(options.limits.event_timeout);
         let main = Thread::main(Kernel::new(options, executable.environment(), seed, disk, deadline));
         let fibers = BTreeMap::from([(MAIN, launcher.launch(main.clone(), None))]);
         Process { main, executable: executable.clone(), launcher, fibers, exit: None }

@@ -1,7 +1,7 @@
 //! Chooses the compiler tier on which a command or an interpreter starts.
 
 use anyhow::Result;
-use glomers_runtime::sandbox::for_tools::{Compilation, Counter, Tier, Tiers, is_cached};
+use glomers_runtime::sandbox::for_tools::{Compilation, Counter, Tier, Tiers};
 use glomers_runtime::sandbox::{Cache, shared_engines};
 
 /// Compiles WebAssembly with the engine of a tier, or takes the result from the cache.
@@ -26,13 +26,13 @@ impl Source<'_> {
     ) -> Result<Tiers<Code>> {
         let &Source { wasm, has_threads, is_permanent } = self;
         let optimizing = shared_engines::for_programs(Tier::Optimized, has_threads)?.engine();
-        if is_cached(cache, optimizing, wasm) {
+        if cache.contains(optimizing, wasm) {
             return compile(cache, self, Tier::Optimized).map(Tiers::single);
         }
         let baseline = || {
             let load = || compile(cache, self, Tier::Baseline);
             let is_cached =
-                is_cached(cache, shared_engines::for_programs(Tier::Baseline, has_threads)?.engine(), wasm);
+                cache.contains(shared_engines::for_programs(Tier::Baseline, has_threads)?.engine(), wasm);
             if is_cached { load() } else { Compilation::of(wasm, Tier::Baseline).show(load) }
         };
         let optimization = Compilation::of(wasm, Tier::Optimized);

@@ -44,21 +44,20 @@ pub enum Output<'a> {
     Assertion(Said),
 }
 
-/// A problem with a swap that the node survived. It is a separate type, because a new variant of [`Output`]
-/// would break the released API.
+/// A problem with a swap that the node survived.
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum SwapIncident {
     /// The swap was done, but the host cannot confirm that all of the state arrived.
     Unverified(String),
     /// The new version crashed, and the previous one took over again.
-    RolledBack(Death, Option<TrapCause>),
+    RolledBack(Death),
     /// The new version crashed, and keeps serving because there is no safe way back.
-    Degraded(Death, Option<TrapCause>),
+    Degraded(Death),
     /// The new version crashed, and the node was killed, or the run ended, before it could roll back.
-    Stopped(Death, Option<TrapCause>),
+    Stopped(Death),
     /// A degraded node has crashed so often that the run should end. The fields describe its first crash.
-    KeepsCrashing(Death, Option<TrapCause>),
+    KeepsCrashing(Death),
     /// A check has found that a swap would succeed. A failed check is a refused swap.
     PassedCheck,
     /// The swap has given initial values to parts of the state, which this text names.
@@ -85,6 +84,8 @@ pub struct Death {
     pub reason: String,
     /// The stack frames in user code, innermost first (`at FUNCTION`), or a process's last lines of output.
     pub details: Vec<String>,
+    /// The kind of failure, if the verdict treats it specially.
+    pub cause: Option<TrapCause>,
 }
 
 /// A summary of a node's output since its last start.
@@ -249,11 +250,6 @@ pub trait Cluster {
     /// The network stacks, files and client programs of the nodes, if they are simulated programs.
     #[doc(hidden)]
     fn machines(&mut self) -> Option<&mut dyn Machines> {
-        None
-    }
-
-    /// The cause of the trap that ended a node since its last start, if it is a simulated plugin.
-    fn trap_cause(&self, _node: usize) -> Option<TrapCause> {
         None
     }
 

@@ -264,7 +264,7 @@ pub struct Run {
 impl Run {
     /// The first crash with this cause.
     pub fn crash_by(&self, cause: TrapCause) -> Option<&Crash> {
-        self.crashes.get(self.observed.crash_causes.iter().position(|other| *other == Some(cause))?)
+        self.crashes.iter().find(|crash| crash.death.cause == Some(cause))
     }
 
     /// Marks a failed run as aborted if a limitation of the simulator may be the cause. Returns whether it

@@ -2,8 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use glomers_protocol::interface::TrapCause;
-
 use crate::inspection::visits::Visit;
 use crate::journal::MessageId;
 use crate::liveness::Repetition;
@@ -13,8 +11,6 @@ use crate::server_profile::ServerProfile;
 /// The evidence from which a verdict and its causes are derived.
 #[derive(Debug, Default)]
 pub(crate) struct Observations {
-    /// The cause of each of the run's crashes.
-    pub crash_causes: Vec<Option<TrapCause>>,
     /// The swaps that succeeded with a warning.
     pub swap_warnings: Vec<SwapWarning>,
     /// The nodes whose state a swap has reset, each with a description of the fields.

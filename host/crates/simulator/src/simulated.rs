@@ -167,7 +167,6 @@ struct Slot {
     skew: Option<(Skew, u64)>,
     monotonic: Option<Clock>,
     death: Option<Death>,
-    trap_cause: Option<TrapCause>,
     log: NodeLog,
     /// The disk while the node is down. A running node's environment owns the disk.
     disk: SimulatedDisk,
@@ -200,8 +199,11 @@ impl Slot {
 
     /// Ends the node for a reason that is not the plugin's fault.
     fn end_without_verdict(&mut self, reason: &str) {
-        self.death = Some(Death { reason: format!("could not be run: {reason}"), details: Vec::new() });
-        self.trap_cause = Some(TrapCause::Unsupported);
+        self.death = Some(Death {
+            reason: format!("could not be run: {reason}"),
+            details: Vec::new(),
+            cause: Some(TrapCause::Unsupported),
+        });
     }
 
     /// Takes back the log and the disk from a stopped node's environment, for its next start.
@@ -296,7 +298,6 @@ impl<'p> SimulatedCluster<'p> {
         let shortage = Watch::start();
         if let Err(trap) = event(running) {
             slot.death = Some(death(trap));
-            slot.trap_cause = running.trap_cause();
         }
         let has_swaps = self.successor.is_some() || slot.uses_builds;
         let is_checked = has_swaps && slot.death.is_none();
@@ -314,14 +315,14 @@ impl<'p> SimulatedCluster<'p> {
                     self.swap_incidents.extend(reset.map(|text| (node, SwapIncident::Reset(text))));
                 }
                 SwapEvent::Refused(reason) => slot.swap = Some(Err(direction.to_owned() + &reason)),
-                SwapEvent::RolledBack { trap, cause, .. } => {
+                SwapEvent::RolledBack { trap, .. } => {
                     slot.runs_successor = slot.is_returning;
-                    self.swap_incidents.push((node, SwapIncident::RolledBack(death(trap), cause)));
+                    self.swap_incidents.push((node, SwapIncident::RolledBack(death(trap))));
                     self.busy.push(node);
                 }
-                SwapEvent::Degraded { trap, cause, .. } => {
+                SwapEvent::Degraded { trap, .. } => {
                     slot.crashes_at_degradation = running.crash_count();
-                    self.swap_incidents.push((node, SwapIncident::Degraded(death(trap), cause)));
+                    self.swap_incidents.push((node, SwapIncident::Degraded(death(trap))));
                     self.busy.push(node);
                 }
                 SwapEvent::Checked { outcome: Err(reason), .. } => slot.swap = Some(Err(reason)),
@@ -352,16 +353,16 @@ impl<'p> SimulatedCluster<'p> {
     }
 
     /// Reports the first crash of a node's running version, if it has crashed.
-    fn report_crash(&mut self, node: usize, incident: fn(Death, Option<TrapCause>) -> SwapIncident) {
-        if let Some((trap, cause)) = self.nodes[node].node.as_ref().and_then(Node::first_crash) {
-            self.swap_incidents.push((node, incident(death(trap.clone()), cause)));
+    fn report_crash(&mut self, node: usize, incident: fn(Death) -> SwapIncident) {
+        if let Some(trap) = self.nodes[node].node.as_ref().and_then(Node::first_crash) {
+            self.swap_incidents.push((node, incident(death(trap.clone()))));
             self.busy.push(node);
         }
     }
 }
 
-fn death(Trap { reason, frames }: Trap) -> Death {
-    Death { reason, details: frames.into_iter().map(|frame| format!("at {frame}")).collect() }
+fn death(Trap { reason, frames, cause }: Trap) -> Death {
+    Death { reason, details: frames.into_iter().map(|frame| format!("at {frame}")).collect(), cause }
 }
 
 impl Cluster for SimulatedCluster<'_> {
@@ -390,7 +391,6 @@ impl Cluster for SimulatedCluster<'_> {
         }
         slot.starts += 1;
         slot.death = None;
-        slot.trap_cause = None;
         let build = self.builds.get(slot.build);
         let plugin = build.as_ref().or(self.successor.filter(|_| slot.runs_successor)).unwrap_or(first);
         let may_swap = self.successor.is_some() || self.is_shell;
@@ -605,10 +605,6 @@ impl Cluster for SimulatedCluster<'_> {
 
     fn state_warnings(&mut self, node: usize) -> Vec<String> {
         self.nodes[node].node.as_mut().map(final_state_warnings).unwrap_or_default()
-    }
-
-    fn trap_cause(&self, node: usize) -> Option<TrapCause> {
-        self.nodes[node].trap_cause
     }
 
     fn dropped_reply(&mut self, node: usize) -> Option<DroppedReply> {

@@ -9,9 +9,7 @@ use std::time::{Duration, SystemTime};
 
 use anyhow::{Context, Result, anyhow};
 use glomers_runtime::guest::DiskError;
-use glomers_runtime::sandbox::for_tools::{
-    MemoryImage, PAGE_BYTES, TICK, Tier, baseline_time, cached_component,
-};
+use glomers_runtime::sandbox::for_tools::{MemoryImage, PAGE_BYTES, TICK, Tier, baseline_time};
 use glomers_runtime::sandbox::upgrade::thread_time;
 use glomers_runtime::sandbox::{Cache, Sandbox, shared_engines};
 use wasmtime::component::{Component, ComponentNamedList, ComponentType, Instance, Linker, Lower, Resource};
@@ -78,7 +76,7 @@ pub fn of_interpreter(interpreter: &[u8]) -> Result<Vec<u8>> {
 pub fn optimize(cache: &Cache, wasm: &[u8]) -> Result<()> {
     let sandbox = Sandbox::new()?;
     if baseline_time(cache, sandbox.engine(), wasm).is_some() {
-        cached_component(cache, sandbox.engine(), wasm)?;
+        cache.component(sandbox.engine(), wasm)?;
     }
     Ok(())
 }
@@ -111,12 +109,11 @@ fn load_with<Arguments: ComponentNamedList + Lower>(
     let time = (lowest_tier == Tier::Baseline)
         .then(|| baseline_time(cache, sandbox.engine(), interpreter))
         .flatten();
-    let baseline =
-        || cached_component(cache, shared_engines::for_real_plugins().ok()?.engine(), interpreter).ok();
+    let baseline = || cache.component(shared_engines::for_real_plugins().ok()?.engine(), interpreter).ok();
     let component = time
         .as_ref()
         .and_then(|_| baseline())
-        .map_or_else(|| cached_component(cache, sandbox.engine(), interpreter), Ok)?;
+        .map_or_else(|| cache.component(sandbox.engine(), interpreter), Ok)?;
     let mut store = Store::new(component.engine(), Loading { read, has_used_files: false });
     store.set_epoch_deadline(limit.div_duration_f64(TICK) as u64);
     let instance = linker(&component)?.instantiate(&mut store, &component)?;

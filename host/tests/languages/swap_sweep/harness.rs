@@ -10,7 +10,7 @@ use glomers_campaign::trial::spec::TestSpec;
 use glomers_campaign::{Files, Loader};
 use glomers_checker::checker::Valid;
 use glomers_protocol::json;
-use glomers_runtime::guest::{Plugin, TrapCause};
+use glomers_runtime::guest::Plugin;
 use glomers_search::Outcome;
 use glomers_search::shrink::Candidate;
 use glomers_simulator::Test;
@@ -289,10 +289,6 @@ impl Cluster for Observer<'_> {
             }
         }
         Vec::new()
-    }
-
-    fn trap_cause(&self, node: usize) -> Option<TrapCause> {
-        self.cluster.trap_cause(node)
     }
 
     forward! {

@@ -10,10 +10,11 @@ pub struct Trap {
     /// The stack frames of the author's code, innermost first, with source locations if the language reports
     /// them.
     pub frames: Vec<String>,
+    /// The kind of failure, if callers treat it specially.
+    pub cause: Option<TrapCause>,
 }
 
-/// A cause of a [`Trap`] that callers treat specially. It is separate because `Trap`'s fields are part of the
-/// released API.
+/// A cause of a [`Trap`] that callers treat specially.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum TrapCause {
@@ -23,14 +24,14 @@ pub enum TrapCause {
     EventTimeout,
     /// The guest trapped while its state was being inspected, and had memory left.
     Inspection,
-    /// A program did something that the simulator cannot run. This is not evidence of a bug in the program.
+    /// The host lacks a resource or a feature that the guest needs. This is not evidence of a bug in the guest.
     Unsupported,
 }
 
 impl Trap {
     /// Creates a trap without stack frames, for a failure that the host detects.
     pub fn new(reason: impl Into<String>) -> Trap {
-        Trap { reason: reason.into(), frames: Vec::new() }
+        Trap { reason: reason.into(), frames: Vec::new(), cause: None }
     }
 }
 

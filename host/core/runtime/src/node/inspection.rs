@@ -4,7 +4,7 @@ use glomers_protocol::{json, quote};
 
 use super::event::Event;
 use super::{Environment, Node, Phase, hooks};
-use crate::guest::{Guest, Trap};
+use crate::guest::{Guest, Trap, TrapCause};
 
 /// The size limit of an inspected state, in bytes of JSON. A guest may stop serializing once it exceeds the
 /// limit.
@@ -35,11 +35,15 @@ impl<E: Environment> Node<E> {
         self.core().begin_inspection();
         let mark = self.core().begin_event();
         let state = self.runner.guest.state();
-        self.has_trapped_in_inspect = state.is_err();
         self.core().is_inspecting = false;
-        let state = state.map_err(|trap| match self.core().has_acted_in_inspect {
-            true => trap,
-            false => Trap { reason: format!("{} (in {SHOWING})", trap.reason), ..trap },
+        let state = state.map_err(|mut trap| {
+            if !self.core().has_acted_in_inspect {
+                trap.reason += &format!(" (in {SHOWING})");
+            }
+            if matches!(trap.cause, None | Some(TrapCause::EventTimeout)) {
+                trap.cause = Some(TrapCause::Inspection);
+            }
+            trap
         });
         match state.and_then(checked) {
             Ok(shown) => {
@@ -50,7 +54,6 @@ impl<E: Environment> Node<E> {
             }
             Err(trap) => {
                 hooks::recover(self, mark, trap, Event::Inspect)?;
-                self.has_trapped_in_inspect = false;
                 let now_ns = self.core().now_ns;
                 self.end_input(now_ns).map(|()| None)
             }

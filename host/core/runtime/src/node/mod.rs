@@ -47,7 +47,7 @@ pub use self::swap::{
     try_restart, withdraw_rehearsal, withdraw_upgrade,
 };
 use self::swap::{History, Swapper, hooks};
-use crate::guest::{Guest, Level, Limits, Origin, Plugin, Trap, TrapCause};
+use crate::guest::{Guest, Level, Limits, Origin, Plugin, Trap};
 pub use glomers_protocol::interface::{DropCause, DroppedReply, OPERATOR, disk, is_declaration, log_prefix};
 
 /// A node of a cluster: a guest and the bookkeeping around it.
@@ -63,7 +63,6 @@ pub struct Node<E: Environment> {
     /// Whether the guest's state exceeded the size limit of `inspect`. Finding that out is slow, so it is not
     /// retried.
     is_too_large: bool,
-    has_trapped_in_inspect: bool,
     is_start_refused: bool,
 }
 
@@ -96,7 +95,6 @@ pub fn new_node<E: Environment>(
         swapper: Swapper::new(),
         history: History::new(),
         is_too_large: false,
-        has_trapped_in_inspect: false,
         is_start_refused: false,
     })
 }
@@ -162,16 +160,6 @@ impl<E: Environment> Node<E> {
     /// Writes a message from the host to this node's log.
     pub fn log(&mut self, level: Level, text: &str) {
         self.core().log_line(level, Origin::Host, text);
-    }
-
-    /// The cause of the plugin's trap, if it exceeded a limit or trapped during inspection.
-    pub fn trap_cause(&mut self) -> Option<TrapCause> {
-        let limit = self.runner.guest.exceeded_limit();
-        if self.has_trapped_in_inspect && limit != Some(TrapCause::MemoryLimit) {
-            Some(TrapCause::Inspection)
-        } else {
-            limit
-        }
     }
 
     /// The guest's most recent reply that the node dropped, because it was late or a duplicate.

@@ -14,8 +14,8 @@ use rustix::io::{Errno, Result, write};
 use rustix::mm::{self, MapFlags, MprotectFlags, MremapFlags, ProtFlags};
 use wasmtime::{Config, LinearMemory, MemoryCreator, MemoryType};
 
-use super::compat::NO_MEMORY;
 use super::reservation;
+use super::shortage::NO_MEMORY;
 
 /// The unit of deduplication, in bytes. Linear memory grows by multiples of it.
 const PAGE: usize = 1 << 12;

@@ -105,6 +105,11 @@ impl Sandbox {
         self.for_interpreters.get().inspect(|sandbox| sandbox.end_calls());
     }
 
+    /// Creates a CPU time limit for calls. It also expires when [`Sandbox::end_calls`] is called.
+    pub fn deadline(&self, timeout: Duration) -> super::deadline::Deadline {
+        super::deadline::Deadline::new(timeout, cancellations(&self.engine))
+    }
+
     /// The underlying wasmtime engine.
     pub fn engine(&self) -> &Engine {
         &self.engine

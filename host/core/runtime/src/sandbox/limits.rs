@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use wasmtime::{ResourceLimiter, bail, format_err};
 
-use super::{compat, heap, shortage};
+use super::{heap, shortage};
 
 /// The memory and CPU limits of one guest.
 #[derive(Clone, Copy, Debug)]
@@ -89,7 +89,7 @@ impl Meter {
             return None;
         }
         if matches!(self.refusal, Some(Refusal::System)) {
-            return Some(format_err!("{}", compat::NO_MEMORY));
+            return Some(format_err!("{}", shortage::NO_MEMORY));
         }
         self.is_exceeded = true;
         Some(format_err!("{}; {}", OverLimit(self.memory_limit), heap::OVERHEAD))

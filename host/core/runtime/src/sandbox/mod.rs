@@ -4,7 +4,6 @@
 
 mod async_abi;
 pub mod cache;
-mod compat;
 mod compilation;
 pub mod contract;
 pub(crate) mod deadline;

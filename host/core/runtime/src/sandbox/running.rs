@@ -12,7 +12,7 @@ use super::engine;
 use super::limits::Limits;
 use super::state::State;
 use super::surroundings::Surroundings;
-use super::{Crash, Trap, heap, shortage, stack, trap};
+use super::{Crash, Trap, TrapCause, heap, shortage, stack, trap};
 
 /// A component instance. After a [`Trap`] it must not be called again.
 pub struct Running<H: Surroundings + ?Sized> {
@@ -129,8 +129,12 @@ fn trap<H: Surroundings + ?Sized>(
     let (mut trap, crash) = trap::of_error(error, &words, limits.event_timeout, toolchain, &mut *store);
     let state = store.data_mut();
     state.crash = Some(if cause.is_some() { Crash::Abrupt } else { crash });
+    trap.cause = trap.cause.or(state.exceeded_limit());
     if let Some(cause) = cause {
-        trap.reason = shortage::explain(&cause).unwrap_or_else(|| cause.to_string());
+        (trap.reason, trap.cause) = match shortage::explain(&cause) {
+            Some(reason) => (reason, Some(TrapCause::Unsupported)),
+            None => (cause.to_string(), trap.cause),
+        };
     } else if state.deadline.has_expired && state.meter.is_heap_at_limit() {
         trap.reason += "; its garbage-collected heap is nearly full, so also consider raising --max-memory";
     }

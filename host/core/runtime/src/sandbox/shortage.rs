@@ -1,11 +1,10 @@
 //! Recognizes that the operating system has refused the host a resource, and names the limit. Such a failure
 //! says nothing about the guest, so its run has no verdict.
 
+use std::cell::{Cell, RefCell};
 use std::fs;
 use std::io::{self, BufRead};
 
-use super::compat;
-pub use super::compat::{Watch, has_caused};
 use super::reservation::ProcessLimits;
 
 /// The exit status when the operating system refuses a resource. It is the same as for a test that could not
@@ -15,10 +14,41 @@ pub const EXIT_STATUS: u8 = 255;
 /// A process within this many mappings of the system's maximum is considered to have reached it.
 const MAPPINGS_TOLERANCE: usize = 1000;
 
+/// The error text that the host's memory creators return when an allocation fails. wasmtime accepts only a string.
+pub(super) const NO_MEMORY: &str = "cannot allocate a linear memory";
+
+/// Whether [`NO_MEMORY`] is the cause of this error.
+fn is_no_memory(error: &wasmtime::Error) -> bool {
+    error.root_cause().to_string() == NO_MEMORY
+}
+
+thread_local! {
+    static REFUSALS: Cell<u64> = const { Cell::new(0) };
+    static REASON: RefCell<String> = const { RefCell::new(String::new()) };
+}
+
+/// Detects whether the operating system refuses the current thread a resource, such as memory.
+#[derive(Clone, Copy, Debug)]
+pub struct Watch(u64);
+
+impl Watch {
+    /// Starts watching. Earlier resource failures are ignored.
+    #[inline]
+    pub fn start() -> Watch {
+        Watch(REFUSALS.get())
+    }
+
+    /// The reason for the latest resource failure since the watch started, if any.
+    #[inline]
+    pub fn refusal(self) -> Option<String> {
+        (REFUSALS.get() != self.0).then(|| REASON.with_borrow(String::clone))
+    }
+}
+
 /// Whether the operating system caused this error of wasmtime by refusing memory or a file descriptor.
 fn is_refusal(error: &wasmtime::Error) -> bool {
     error.is::<wasmtime::OutOfMemory>()
-        || compat::is_no_memory(error)
+        || is_no_memory(error)
         || os_error(error).is_some_and(|error| is_out_of_memory(&error) || is_out_of_files(&error))
 }
 
@@ -38,7 +68,8 @@ pub fn explain(error: &wasmtime::Error) -> Option<String> {
         Some(_) => "the host has too many open files; raise the limit with `ulimit -n`".to_owned(),
         None => out_of_memory(),
     };
-    compat::record_refusal(&reason);
+    REFUSALS.set(REFUSALS.get() + 1);
+    REASON.set(reason.clone());
     Some(reason)
 }
 

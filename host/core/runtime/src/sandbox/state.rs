@@ -23,7 +23,7 @@ pub struct State<H: ?Sized> {
     /// Whether the warning about a blocking sleep has been logged.
     has_warned_of_sleep: bool,
     pub(super) toolchain: Toolchain,
-    /// The kind of the trap that has ended the instance. The released `Trap` cannot gain a field for it.
+    /// The kind of the trap that has ended the instance.
     pub(crate) crash: Option<Crash>,
     /// The last value of WASI's monotonic clock. `sleep_until` uses it instead of reading the clock again,
     /// because an extra reading would change the recording that a swap replays.
@@ -65,7 +65,7 @@ impl<H: Surroundings + ?Sized> State<H> {
         self.meter.memory_used()
     }
 
-    pub(crate) fn exceeded_limit(&self) -> Option<TrapCause> {
+    pub(super) fn exceeded_limit(&self) -> Option<TrapCause> {
         let timeout = self.deadline.has_expired.then_some(TrapCause::EventTimeout);
         self.meter.is_exceeded.then_some(TrapCause::MemoryLimit).or(timeout)
     }

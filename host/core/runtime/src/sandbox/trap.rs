@@ -4,7 +4,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use glomers_protocol::interface::{LastWords, Told, Trap, backtrace};
+use glomers_protocol::interface::{LastWords, Told, Trap, TrapCause, backtrace};
 use wasmtime::{AsContextMut, Mutability, Trap as TrapCode, Val, WasmBacktrace, WasmCoreDump};
 
 use super::{async_abi, exception, shortage};
@@ -48,7 +48,7 @@ impl std::error::Error for Exited {}
 
 /// Builds a trap for an error that the guest returned, with any stack trace that it printed.
 pub(super) fn refusal(reason: impl Into<String>, words: &LastWords) -> Trap {
-    Trap { reason: reason.into(), frames: words.tell().frames }
+    Trap { reason: reason.into(), frames: words.tell().frames, cause: None }
 }
 
 /// What a crash has done to the task in which it happened.
@@ -79,7 +79,7 @@ pub(super) fn of_error(
     mut store: impl AsContextMut,
 ) -> (Trap, Crash) {
     if let Some(reason) = shortage::explain(error) {
-        return (Trap::new(reason), Crash::Abrupt);
+        return (Trap { cause: Some(TrapCause::Unsupported), ..Trap::new(reason) }, Crash::Abrupt);
     }
     let Told { reason, frames } = output.tell();
     let termination = Termination::of(error, &mut store);
@@ -111,7 +111,7 @@ pub(super) fn of_error(
         _ => termination.describe(error, event_timeout, toolchain),
     };
     let frames = if frames.is_empty() { plugin_frames(error) } else { frames };
-    (Trap { reason, frames }, crash)
+    (Trap { reason, frames, cause: None }, crash)
 }
 
 /// How a guest terminated, according to wasmtime's error.

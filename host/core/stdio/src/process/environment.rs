@@ -75,7 +75,7 @@ impl Process {
     pub(super) fn report(&mut self, node: &str, occasion: &str, trap: &Trap) {
         let is_disk_failure = file_disk(self).is_some_and(|disk| disk.has_failed());
         let mut log = |line: &str| self.log(node, Level::Error, Origin::Host, line);
-        if !is_disk_failure && !glomers_runtime::sandbox::shortage::has_caused(trap) {
+        if !is_disk_failure && trap.cause != Some(glomers_runtime::sandbox::TrapCause::Unsupported) {
             log(&format!("the plugin crashed {occasion}:"));
         }
         log(&trap.reason);

@@ -4,7 +4,7 @@
 use std::cell::OnceCell;
 use std::path::Path;
 
-use glomers_protocol::interface::{DroppedReply, TrapCause};
+use glomers_protocol::interface::DroppedReply;
 use glomers_simulator::cluster::{Broker, Cluster, Condition, Delivery, Output, SwapIncident, Written};
 use glomers_simulator::disks::SimulatedDisk;
 use glomers_simulator::log::Log;
@@ -114,10 +114,6 @@ impl<C: Cluster> Cluster for WithSourcePaths<'_, C> {
 
     fn may_have_output(&self) -> bool {
         self.cluster.may_have_output()
-    }
-
-    fn trap_cause(&self, node: usize) -> Option<TrapCause> {
-        self.cluster.trap_cause(node)
     }
 
     forward! {

@@ -161,10 +161,6 @@ impl Cluster for OverNats {
         Some(self)
     }
 
-    fn trap_cause(&self, node: usize) -> Option<glomers_runtime::sandbox::TrapCause> {
-        self.processes.trap_cause(node)
-    }
-
     fn written(&mut self, node: usize) -> Written {
         // Messages go over NATS, so diagnostics about stdout do not apply.
         Written { pipe: None, ..self.processes.written(node) }

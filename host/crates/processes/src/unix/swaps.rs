@@ -92,9 +92,9 @@ impl Swaps {
             }
             SwapReport::RolledBack(crash) => {
                 node.runs_successor = node.is_returning;
-                SwapIncident::RolledBack(death(crash), None)
+                SwapIncident::RolledBack(death(crash))
             }
-            SwapReport::Degraded(crash) => SwapIncident::Degraded(death(crash), None),
+            SwapReport::Degraded(crash) => SwapIncident::Degraded(death(crash)),
         };
         node.crash = None;
         self.incidents.push((index, incident));
@@ -105,7 +105,7 @@ impl Swaps {
     /// recovering.
     pub fn end(&mut self, node: usize) {
         let crash = self.nodes[node].crash.take();
-        self.incidents.extend(crash.map(|crash| (node, SwapIncident::Stopped(death(crash), None))));
+        self.incidents.extend(crash.map(|crash| (node, SwapIncident::Stopped(death(crash)))));
     }
 
     pub fn take_incidents(&mut self) -> Vec<(usize, SwapIncident)> {
@@ -114,7 +114,7 @@ impl Swaps {
 }
 
 fn death(Crash { reason, frames }: Crash) -> Death {
-    Death { reason, details: frames.into_iter().map(|frame| format!("at {frame}")).collect() }
+    Death { reason, details: frames.into_iter().map(|frame| format!("at {frame}")).collect(), cause: None }
 }
 
 #[cfg(test)]

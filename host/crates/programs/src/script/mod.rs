@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 
-use glomers_runtime::sandbox::for_tools::{Tier, Tiers, cached_component};
+use glomers_runtime::sandbox::for_tools::{Tier, Tiers};
 use glomers_runtime::sandbox::{Cache, Sandbox, shared_engines};
 use wasmtime::component::{InstancePre, Linker};
 use wasmtime::{Result, Store, StoreContextMut, Trap};
@@ -50,7 +50,7 @@ impl Interpreter {
     fn compile(cache: &Cache, source: &Source<'_>, tier: Tier) -> anyhow::Result<Interpreter> {
         let sandbox = shared_engines::for_programs(tier, source.has_threads)?;
         let engine = sandbox.engine();
-        let component = cached_component(cache, engine, source.wasm)?;
+        let component = cache.component(engine, source.wasm)?;
         let mut linker = Linker::new(engine);
         system::link(&mut linker.instance("glomers:script/system")?)?;
         files::link(&mut linker.instance("glomers:script/files")?)?;

@@ -2,6 +2,7 @@
 //! faults never target.
 
 use glomers_programs::{self as program, DiskRequest, Options, Process, SharedStack, Stop};
+use glomers_runtime::guest::TrapCause;
 use glomers_runtime::node::disk::Contents;
 use smol_str::SmolStr;
 
@@ -77,11 +78,15 @@ impl Client {
         if let Some(line) = self.streams.log.last().filter(|_| is_mismatch) {
             self.process = None;
             let reason = format!("failed a check of [server.client] before the load: {}", line.text);
-            return Some(Death { reason, details: Vec::new() });
+            return Some(Death { reason, details: Vec::new(), cause: Some(TrapCause::Unsupported) });
         }
         let cause = self.limitation().map(|clause| format!(". Before that, it {clause}")).unwrap_or_default();
         self.process = None;
-        Some(Death { reason: format!("lost its client program, which {predicate}{cause}"), details })
+        Some(Death {
+            reason: format!("lost its client program, which {predicate}{cause}"),
+            details,
+            cause: Some(TrapCause::Unsupported),
+        })
     }
 
     /// Merges the client's log into its node's log, in chronological order.

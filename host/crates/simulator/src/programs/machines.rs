@@ -56,7 +56,7 @@ impl Machines for ProgramCluster<'_> {
     }
 
     fn has_given_up(&self, node: usize) -> bool {
-        self.nodes[node].has_given_up && self.nodes[node].trap_cause.is_none()
+        self.nodes[node].has_given_up
     }
 
     fn flush(

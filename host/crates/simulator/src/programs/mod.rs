@@ -27,7 +27,6 @@ use glomers_programs::{
     self as program, DiskRequest, Executable, Hosts, Options, Preemption, Process, SharedStack, Stop,
 };
 use glomers_protocol::interface::Origin;
-use glomers_runtime::guest::TrapCause;
 use glomers_runtime::node::disk::Disk;
 use glomers_runtime::sandbox::upgrade::thread_time;
 use glomers_traffic::segment::client_of;
@@ -100,7 +99,6 @@ struct Slot {
     input: Pipe,
     output: program::Output,
     streams: Streams,
-    trap_cause: Option<TrapCause>,
     /// Whether the node's last process exited without a panic.
     has_given_up: bool,
     /// The node's network stack. It is created at the first start, if the program uses sockets.
@@ -131,7 +129,6 @@ impl<'p> ProgramCluster<'p> {
             input: Pipe::new(test, index),
             output: program::Output::default(),
             streams: Streams::default(),
-            trap_cause: None,
             has_given_up: false,
             stack: None,
             client: None,
@@ -277,7 +274,6 @@ impl Cluster for ProgramCluster<'_> {
         let slot = &mut self.nodes[node];
         let seed = self.seed.stream(&format!("node/{node}"), slot.starts).next_u64();
         slot.starts += 1;
-        slot.trap_cause = None;
         slot.streams.restart();
         self.nodes[node].process = Some(self.create_process(node, seed));
         self.run(node, now_ns, |_| {});
@@ -340,17 +336,17 @@ impl Cluster for ProgramCluster<'_> {
             slot.output.stdout.clear();
             slot.disk.asked.drain(..).for_each(|call| take(node, Output::Sync(call)));
             if let Some(exit) = exit {
-                let (death, cause) = slot.streams.death(exit, self.program);
-                slot.has_given_up = matches!(exit.stop, Stop::Status(status) if status != GO_PANIC_STATUS);
+                let death = slot.streams.death(exit, self.program);
+                slot.has_given_up = death.cause.is_none()
+                    && matches!(exit.stop, Stop::Status(status) if status != GO_PANIC_STATUS);
                 slot.limitation = slot.limitation.take().or_else(|| slot.process.as_ref()?.limitation());
-                (slot.process, slot.trap_cause) = (None, cause);
+                slot.process = None;
                 take(node, Output::Death(death));
             }
             // Only the server is under test, so its client's death ends the run without a verdict.
             if let (Some(client), Some(server)) = (&mut slot.client, self.server)
                 && let Some(death) = client.drain(server, &mut |output| take(node, output))
             {
-                slot.trap_cause = Some(TrapCause::Unsupported);
                 take(node, Output::Death(death));
             }
         }
@@ -370,10 +366,6 @@ impl Cluster for ProgramCluster<'_> {
 
     fn machines(&mut self) -> Option<&mut dyn Machines> {
         Some(self)
-    }
-
-    fn trap_cause(&self, node: usize) -> Option<TrapCause> {
-        self.nodes[node].trap_cause
     }
 
     fn requested_sleep_ns(&mut self, node: usize, _delay_ns: u64) -> Option<u64> {

@@ -128,10 +128,10 @@ impl Streams {
 
     /// Explains a node's exit. For a limitation of the simulator, the reason is a phrase that follows the
     /// node's name. Otherwise it is a full sentence.
-    pub fn death(&self, exit: &Exit, program: &SimulatedProgram) -> (Death, Option<TrapCause>) {
+    pub fn death(&self, exit: &Exit, program: &SimulatedProgram) -> Death {
         let Ending { predicate, details, cause } = self.ending(exit, program);
         let reason = if cause.is_some() { predicate } else { format!("it {predicate}") };
-        (Death { reason, details }, cause)
+        Death { reason, details, cause }
     }
 
     /// Explains an exit. If the simulator is the cause, the text suggests another way to test the program.

@@ -145,7 +145,7 @@ fn further_requests_leave_no_trace_in_the_run() {
 }
 
 fn death() -> Death {
-    Death { reason: "it panicked".to_owned(), details: Vec::new() }
+    Death { reason: "it panicked".to_owned(), details: Vec::new(), cause: None }
 }
 
 /// Whether the node has already received the final read of a test of 4 s. Only follow-up requests come later.
@@ -167,7 +167,7 @@ fn a_crash_during_the_follow_up_is_no_reply_and_is_not_recorded() {
 fn a_rollback_during_the_follow_up_still_reports_its_crash() {
     let (run, results) = ring::run(&test_of("g-counter", 1, 4), |node, message| {
         if is_follow_up(node, message) {
-            node.swap_incident = Some(SwapIncident::RolledBack(death(), None));
+            node.swap_incident = Some(SwapIncident::RolledBack(death()));
             return counter(node, message);
         }
         stops_after_two_seconds(node, message);

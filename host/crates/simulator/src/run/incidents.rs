@@ -41,7 +41,7 @@ impl Incidents {
         world: &mut World,
     ) {
         for (node, incident) in incidents {
-            let (mut death, cause, sequel) = match incident {
+            let (mut death, sequel) = match incident {
                 SwapIncident::Unverified(text) => {
                     world.observed.swap_warnings.push(SwapWarning {
                         node: names[node].clone(),
@@ -58,18 +58,15 @@ impl Incidents {
                     world.observed.resets.push((names[node].clone(), text));
                     continue;
                 }
-                SwapIncident::RolledBack(death, cause) => (death, cause, "rolled back to the old one"),
-                SwapIncident::Degraded(death, cause) => (death, cause, "kept serving, degraded"),
-                SwapIncident::Stopped(death, cause) => {
-                    (death, cause, "was stopped while it waited to roll back")
-                }
+                SwapIncident::RolledBack(death) => (death, "rolled back to the old one"),
+                SwapIncident::Degraded(death) => (death, "kept serving, degraded"),
+                SwapIncident::Stopped(death) => (death, "was stopped while it waited to roll back"),
                 SwapIncident::KeepsCrashing(..) => {
                     world.observed.crash_loop.get_or_insert_with(|| names[node].clone());
                     continue;
                 }
             };
             death.reason += &format!(" (in the new version; the node {sequel})");
-            world.observed.crash_causes.push(cause);
             self.crashed(&names[node], world.now_ns, death);
         }
     }

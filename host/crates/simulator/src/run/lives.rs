@@ -153,8 +153,7 @@ impl Loop<'_> {
         for message in state.held.drain(..) {
             self.world.lose(message, DropReason::Down);
         }
-        let cause = self.nodes.cluster.trap_cause(node);
-        if cause == Some(TrapCause::Unsupported) {
+        if death.cause == Some(TrapCause::Unsupported) {
             let (node, time_ns) = (self.nodes.names[node].clone(), self.world.now_ns);
             let failure = Failure::Unsupported { reason: death.reason };
             self.incidents.aborted.get_or_insert(Aborted { node, time_ns, failure, details: death.details });
@@ -176,7 +175,6 @@ impl Loop<'_> {
             }
             self.fail_to_begin(node, Failure::Died { reason: death.reason.clone() }, details);
         }
-        self.world.observed.crash_causes.push(cause);
         self.incidents.crashed(&self.nodes.names[node], self.world.now_ns, death);
         self.on_machines(|machines| machines.end_process(node));
     }

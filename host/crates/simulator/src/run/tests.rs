@@ -80,7 +80,14 @@ impl Cluster for Fake {
             take(node, Output::Message { src: &self.names[node], dest: &dest, body: &body });
         }
         for node in self.deaths.drain(..) {
-            take(node, Output::Death(Death { reason: "it was told to".to_owned(), details: Vec::new() }));
+            take(
+                node,
+                Output::Death(Death {
+                    reason: "it was told to".to_owned(),
+                    details: Vec::new(),
+                    cause: None,
+                }),
+            );
         }
     }
 

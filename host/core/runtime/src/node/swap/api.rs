@@ -6,7 +6,7 @@ use super::reports;
 use super::shell::StateEditor;
 use super::state::SwapRequest;
 use super::wait::own_timers;
-use crate::guest::{Level, Plugin, Trap, TrapCause};
+use crate::guest::{Level, Plugin, Trap};
 use crate::node::{Environment, Node};
 
 impl<E: Environment> Node<E> {
@@ -88,8 +88,8 @@ impl<E: Environment> Node<E> {
     }
 
     /// The first crash of the running version, and the limit that caused it.
-    pub fn first_crash(&self) -> Option<(&Trap, Option<TrapCause>)> {
-        self.swapper.recovery().map(|recovery| (&recovery.trap, recovery.cause))
+    pub fn first_crash(&self) -> Option<&Trap> {
+        self.swapper.recovery().map(|recovery| &recovery.trap)
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::guest::{Trap, TrapCause};
+use crate::guest::Trap;
 
 const NANOS_PER_MILLI: u64 = 1_000_000;
 
@@ -75,16 +75,12 @@ pub enum SwapEvent {
     RolledBack {
         /// The crash.
         trap: Trap,
-        /// The limit that caused the crash, if one did.
-        cause: Option<TrapCause>,
     },
     /// A new version crashed during its probation, and keeps serving because there is no safe way back.
     #[non_exhaustive]
     Degraded {
         /// The crash, with the reason why the node cannot roll back.
         trap: Trap,
-        /// The limit that caused the crash, if one did.
-        cause: Option<TrapCause>,
     },
 }
 

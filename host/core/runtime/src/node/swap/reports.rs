@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use super::handover::{Harm, Installation, OnLoss, Refusal};
 use super::outcome::{SwapEvent, SwapOptions, Swapped};
 use super::state::SwapRequest;
-use crate::guest::{Level, Trap, TrapCause, Work};
+use crate::guest::{Level, Trap, Work};
 use crate::node::runner::{CopyMethod, describe_pause};
 use crate::node::task_names::summarize;
 use crate::node::{Environment, Node};
@@ -96,12 +96,7 @@ pub(super) fn abandoned_work(options: SwapOptions, work: &[Work], cause: &str) -
     format!("{how} abandoned {}: the old plugin {cause}", names.as_deref().unwrap_or("work"))
 }
 
-pub(super) fn rollback<E: Environment>(
-    node: &mut Node<E>,
-    trap: Trap,
-    cause: Option<TrapCause>,
-    warning: Option<String>,
-) {
+pub(super) fn rollback<E: Environment>(node: &mut Node<E>, trap: Trap, warning: Option<String>) {
     let summary = "the new plugin crashed, so the node rolled back and the old plugin keeps running";
     log_crash(node, summary, &trap);
     let warning = warning.map(|text| (Level::Warn, text));
@@ -109,12 +104,12 @@ pub(super) fn rollback<E: Environment>(
     for (level, caveat) in warning.into_iter().chain(node.swapper.take_caveats()).chain(pause) {
         node.log(level, &format!("in the rollback, {caveat}"));
     }
-    node.swapper.reports.push(SwapEvent::RolledBack { trap, cause });
+    node.swapper.reports.push(SwapEvent::RolledBack { trap });
 }
 
-pub(super) fn degradation<E: Environment>(node: &mut Node<E>, trap: Trap, cause: Option<TrapCause>) {
+pub(super) fn degradation<E: Environment>(node: &mut Node<E>, trap: Trap) {
     log_crash(node, "the new plugin crashed, and the node is degraded until it gets a corrected file", &trap);
-    node.swapper.reports.push(SwapEvent::Degraded { trap, cause });
+    node.swapper.reports.push(SwapEvent::Degraded { trap });
 }
 
 pub(super) fn old_exception<E: Environment>(node: &mut Node<E>, trap: &Trap, is_last: bool) {

@@ -37,7 +37,7 @@ fn a_guest_that_acts_while_it_shows_its_state_is_at_fault() {
         node.script(&json!({"do": "show", "state": "{}", "first": [deed]}).to_string());
         let trap = node.node.inspect().unwrap_err();
         let expected = format!("the plugin {fault} in `inspect.state`, which must not have side effects");
-        assert_eq!(node.node.trap_cause(), Some(crate::guest::TrapCause::Inspection));
+        assert_eq!(trap.cause, Some(crate::guest::TrapCause::Inspection));
         assert!(trap.reason.ends_with(&expected), "{}", trap.reason);
     }
 }

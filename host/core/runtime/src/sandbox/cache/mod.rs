@@ -109,17 +109,17 @@ impl Cache {
     }
 
     /// Loads a compiled component from the cache, or compiles and stores it.
-    pub(crate) fn component(&self, engine: &Engine, wasm: &[u8]) -> wasmtime::Result<Component> {
+    pub fn component(&self, engine: &Engine, wasm: &[u8]) -> wasmtime::Result<Component> {
         self.compiled(engine, wasm)
     }
 
     /// Loads a compiled core module from the cache, or compiles and stores it.
-    pub(super) fn module(&self, engine: &Engine, wasm: &[u8]) -> wasmtime::Result<Module> {
+    pub fn module(&self, engine: &Engine, wasm: &[u8]) -> wasmtime::Result<Module> {
         self.compiled(engine, wasm)
     }
 
     /// Whether `wasm` has been compiled for this engine. The entry may still turn out to be damaged.
-    pub(crate) fn contains(&self, engine: &Engine, wasm: &[u8]) -> bool {
+    pub fn contains(&self, engine: &Engine, wasm: &[u8]) -> bool {
         let found = self.dir.as_ref().and_then(|dir| artefacts(&dir.join(key(engine, wasm))).ok()?.next());
         found.is_some()
     }

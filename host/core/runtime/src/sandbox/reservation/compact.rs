@@ -10,7 +10,7 @@ use rustix::mm::{self, MapFlags, MremapFlags, ProtFlags};
 use wasmtime::{LinearMemory, MemoryCreator, MemoryType};
 
 use super::has_room;
-use crate::sandbox::compat::NO_MEMORY;
+use crate::sandbox::shortage::NO_MEMORY;
 
 /// Mappings grow in steps of this size, which is a multiple of every page size.
 const STEP: usize = 256 << 10;

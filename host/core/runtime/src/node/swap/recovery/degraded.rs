@@ -60,7 +60,7 @@ pub fn begin<E: Environment>(
 pub fn declare<E: Environment>(node: &mut Node<E>, reason: &str, retry: Retry) {
     let trap = node.swapper.recovery_mut().failure(reason);
     if let Health::RollingBack(recovery) = node.swapper.health() {
-        reports::degradation(node, trap.clone(), recovery.cause);
+        reports::degradation(node, trap.clone());
     }
     node.swapper.degrade(trap.reason, retry);
 }

@@ -81,10 +81,10 @@ pub fn recover<E: Environment>(
     if node.swapper.probation().is_none() {
         return Err(node.die(mark, trap));
     }
-    let (cause, now_ns) = (node.trap_cause(), node.core().now_ns);
+    let now_ns = node.core().now_ns;
     let undone = node.runner.undo_event(mark);
     // Do not reproduce a crash that exceeded a limit, because reaching the limit again would be just as slow.
-    let is_examined = undone.is_ok() && cause.is_none();
+    let is_examined = undone.is_ok() && trap.cause.is_none();
     let attribution = if is_examined { attribute(node, &trap, &event)? } else { Attribution::Unknown };
     if attribution == Attribution::OldException {
         return Ok(());
@@ -96,7 +96,7 @@ pub fn recover<E: Environment>(
     if let Health::Degraded(recovery, _) = node.swapper.health() {
         reports::further_crash(node, recovery.crashes + 1, &trap);
     }
-    node.swapper.crash(now_ns, node.runner.node_index(), trap, cause);
+    node.swapper.crash(now_ns, node.runner.node_index(), trap);
     undone.map_err(|reason| rollback::end_node(node, &reason))?;
     contain(node, now_ns, event.into_owned(), attribution)
 }

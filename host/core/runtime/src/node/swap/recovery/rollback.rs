@@ -219,7 +219,7 @@ pub fn end_recovery<E: Environment>(
     if had_probation {
         probation::apply_to_guest(node);
     }
-    reports::rollback(node, recovery.trap, recovery.cause, restored.warning);
+    reports::rollback(node, recovery.trap, restored.warning);
     crashed::pass_on(&mut node.runner, recovery.tasks).into_iter().chain(recovery.deferred).collect()
 }
 

@@ -19,7 +19,7 @@ use super::outcome::{Otherwise, SwapOptions};
 use super::recovery::crashed::CrashedTask;
 use super::reports::Reports;
 use super::request::rehearsal::Rehearsal;
-use crate::guest::{Plugin, Trap, TrapCause};
+use crate::guest::{Plugin, Trap};
 use crate::node::event::Event;
 use crate::node::inbox::Inbox;
 
@@ -120,7 +120,6 @@ pub(super) struct Recovery {
     probation: Option<Probation>,
     /// The first crash.
     pub trap: Trap,
-    pub cause: Option<TrapCause>,
     pub crashes: usize,
     /// How many of the crashes happened outside the requests of clients.
     pub background_crashes: usize,
@@ -186,7 +185,7 @@ impl Recovery {
     /// The first crash, with the reason why the node cannot roll back.
     pub fn failure(&self, reason: &str) -> Trap {
         let reason = format!("{}; the node cannot roll back: {reason}", self.trap.reason);
-        Trap { reason, frames: self.trap.frames.clone() }
+        Trap { reason, ..self.trap.clone() }
     }
 }
 
@@ -299,7 +298,7 @@ impl Swapper {
     }
 
     /// Counts a crash. The first one starts a rollback.
-    pub(super) fn crash(&mut self, now_ns: u64, node_index: u64, trap: Trap, cause: Option<TrapCause>) {
+    pub(super) fn crash(&mut self, now_ns: u64, node_index: u64, trap: Trap) {
         debug_assert!(self.probation().is_some(), "a crash without a fallback ends the node");
         self.rehearsal = Rehearsal::default();
         self.health = match take(&mut self.health) {
@@ -309,7 +308,6 @@ impl Swapper {
                 Health::RollingBack(Box::new(Recovery {
                     probation: Some(probation),
                     trap,
-                    cause,
                     crashes: 0,
                     background_crashes: 0,
                     deferred: Vec::new(),

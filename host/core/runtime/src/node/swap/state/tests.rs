@@ -46,7 +46,7 @@ fn after(script: &str) -> Swapper {
             b"refuse" => drop(swapper.end_request()),
             b"restart" => swapper.restart_wait(0),
             b"pass" => swapper.end_probation(),
-            b"crash" => swapper.crash(0, 0, Trap::new("a panic"), None),
+            b"crash" => swapper.crash(0, 0, Trap::new("a panic")),
             b"degrade" => swapper.degrade(String::new(), Retry::Never),
             b"degrade-for-now" => swapper.degrade(String::new(), Retry::WhenIdle),
             b"roll-back" => {
