@@ -90,21 +90,6 @@ pub(super) fn similar<'n>(typed: &str, names: impl Iterator<Item = &'n str>) -> 
     names.map(|name| (strsim::osa_distance(&typed, name), name)).filter(is_close).min().map(|(_, name)| name)
 }
 
-/// A warning if a later `--nemesis` replaces faults of an earlier one.
-pub(super) fn dropped_faults(words: &[String]) -> Option<String> {
-    let lists: Vec<_> = values_of(words, "--nemesis").collect();
-    let (last, earlier) = lists.split_last()?;
-    let is_dropped = |fault: &&str| !fault.is_empty() && !last.split(',').any(|kept| kept == *fault);
-    let dropped =
-        earlier.iter().flat_map(|list| list.split(',')).filter(is_dropped).collect::<Vec<_>>().join(",");
-    (!dropped.is_empty()).then(|| {
-        format!(
-            "warning: only the last --nemesis counts, so this test has no {dropped}; to combine the faults, pass `--nemesis {}`",
-            quoted(&format!("{dropped},{last}"))
-        )
-    })
-}
-
 /// The value of a flag, given as `--flag VALUE` or `--flag=VALUE`.
 pub(super) fn value_of<'w>(words: &'w [String], flag: &str) -> Option<&'w str> {
     values_of(words, flag).next()

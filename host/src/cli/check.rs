@@ -3,7 +3,6 @@
 mod flags;
 pub(super) mod page;
 
-use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -33,7 +32,7 @@ use super::terminal::{mark_answer, note, print_line, print_verbatim, with_spinne
 /// operation after another, or records that each hold a whole history. Files can be compressed with gzip, LZ4
 /// or zstd. Operations can omit `index`, `time` and `process`, and transactions can omit `f`.
 ///
-/// Exit status: 0 valid, 1 invalid, 2 unknown, 254 bad arguments, 255 damaged or empty input, or a run that
+/// Exit status: 0 valid, 1 invalid, 2 unproven or unknown, 254 bad arguments, 255 damaged or empty input, or a run that
 /// did not start.
 #[derive(Args)]
 pub(super) struct Arguments {
@@ -72,38 +71,28 @@ pub(super) fn run(arguments: &Arguments) -> ExitCode {
         Err(error) => return status::failed(BAD_ARGUMENTS, &error),
     };
     let options = arguments.options.resolve();
-    let worst = Cell::new(Valid::True);
+    let mut worst = Verdict::Valid;
     let check = |input: Input<'_>| {
-        input.check_each(judge, |recorded, judge, mut checked| {
-            if !options.strict {
-                excuse_few_successes(&input, judge, &mut checked);
-            }
-            worst.set(worst.get().max(checked.valid));
+        input.check_each(judge, |recorded, judge, checked| {
             let stored = input.stored_verdict(judge, &checked);
+            let has_doubt =
+                stored.is_some_and(|it| it.doubt.is_some()) || checker_doubt(&checked.warnings).is_some();
+            let verdict = Verdict::of_check(checked.valid, has_doubt);
+            worst = worst.max(verdict);
             let text = format_result(arguments, &recorded, judge, &checked, stored)?;
             if arguments.json {
                 return print_verbatim(&text);
             }
             // Of several histories, the answer is the last one with the worst verdict.
-            if checked.valid == worst.get() {
+            if verdict == worst {
                 mark_answer(&text, "");
             }
             print_line(text.trim_end())
         })
     };
     match Input::find(&arguments.history, &options, &CheckLoader).and_then(check) {
-        Ok(_) => status::of_verdict(Verdict::of_check(worst.get(), false)),
+        Ok(_) => status::of_verdict(worst),
         Err(error) => status::failed(INTERNAL_ERROR, &error),
-    }
-}
-
-/// Accepts a mere lack of successes if the stored run did, as that of a shell does.
-fn excuse_few_successes(input: &Input<'_>, judge: &Judge, checked: &mut Checked) {
-    let stored = input.stored_verdict(judge, &Checked { valid: Valid::True, ..Checked::unknown() });
-    let is_mere =
-        checked.violations.iter().chain(&checked.unjudged).all(|it| it.kind.is_mere_unavailability());
-    if checked.valid != Valid::True && is_mere && stored.is_some_and(|stored| stored.doubt.is_some()) {
-        (checked.valid, checked.violations, checked.unjudged) = (Valid::True, Vec::new(), Vec::new());
     }
 }
 

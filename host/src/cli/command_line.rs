@@ -45,7 +45,7 @@ pub(super) fn parse() -> Result<Arguments, Error> {
     }
     let matches = command.try_get_matches_from_mut(std::env::args_os())?;
     if let Some(given) = test.and_then(|name| matches.subcommand_matches(name)) {
-        advice::dropped_faults(&words).into_iter().chain(challenge_as_argument(&words)).for_each(note);
+        challenge_as_argument(&words).into_iter().for_each(note);
         for (flag, _) in JEPSEN_FLAGS.into_iter().filter(|(flag, _)| given.contains_id(flag)) {
             note(format_args!("--{flag} is ignored: it is a Jepsen option that has no effect here"));
         }

@@ -48,7 +48,7 @@ const SUITE: &str = "host hunt";
 /// check. The hunt reports each kind of anomaly once, and shrinks the first five findings. A summary shows
 /// what the search covered. Ctrl-C stops the search and keeps its results.
 ///
-/// Exit status: 0 nothing found, 1 violation found, 2 no verdict, 254 bad arguments, 255 error.
+/// Exit status: 0 nothing found, 1 violation found, 2 unproven or no verdict, 254 bad arguments, 255 error.
 #[derive(Args)]
 pub(super) struct Arguments {
     /// Time limit for the search, including its preparation and shrinking.
@@ -180,7 +180,7 @@ fn hunt(
         printer.into_inner().unwrap_or_else(PoisonError::into_inner);
     drop(progress);
     let hunt = hunt?;
-    report.finish(&cases(arguments, &hunt, details), &|| flags.inputs())?;
+    report.hiding(&plan.spec.env).finish(&cases(arguments, &hunt, details), &|| flags.inputs())?;
     if flags.json {
         print_verbatim(&json(&hunt, plan).to_string())?;
     } else if hunt.tally.runs == 0 && hunt.verdict() == Verdict::Unknown {
@@ -335,7 +335,9 @@ fn skew_advice(needed_ms: u64) -> String {
 fn corpus_verdict(scenario: &Scenario, criteria: &Criteria, run: &RunResult) -> String {
     let results = &run.outcome.results;
     let verdict = match (run.verdict, criteria.expected_anomaly()) {
-        (Verdict::Unknown | Verdict::NotRun, _) => format!("no verdict: {}", results.reason()),
+        (Verdict::Unproven | Verdict::Unknown | Verdict::NotRun, _) => {
+            format!("no verdict: {}", results.reason())
+        }
         (Verdict::Missed, _) => format!("missed {}", targets::named(&criteria.missed(results))),
         (verdict, None) if verdict.is_pass() => "valid, as expected".to_owned(),
         (_, None) => format!("expected valid, got {}", results.reason()),
@@ -383,7 +385,9 @@ fn cases(arguments: &Arguments, hunt: &HuntSummary, mut details: BTreeMap<String
             details: causes.join("\n"),
             ..junit::Problem::error("unknown", reason.clone())
         });
-        return vec![Case { name, seconds, problem }];
+        let unproven =
+            |(seed, doubt)| junit::Problem::error("unproven", format!("with --seed {seed}, {doubt}"));
+        return vec![Case { name, seconds, problem: problem.or_else(|| hunt.doubt.clone().map(unproven)) }];
     }
     let failure = |(kind, runs): (&String, &u64)| {
         let message = match runs {
@@ -437,7 +441,7 @@ fn summary(hunt: &HuntSummary, trial: &Trial) -> String {
     let (tally, runs, wall) = (&hunt.tally, hunt.runs, hunt.search_time.as_secs_f64());
     let format_runs = |count: u64| counted(count as usize, "run");
     let wrong = match hunt.verdict() {
-        verdict if verdict.is_pass() => "no violations found".to_owned(),
+        verdict if verdict <= Verdict::Unproven => "no violations found".to_owned(),
         verdict if !verdict.is_failure() => "inconclusive".to_owned(),
         _ if tally.invalid == 0 => "no new violations".to_owned(),
         _ => format!("{} invalid", tally.invalid),
@@ -479,7 +483,7 @@ fn summary(hunt: &HuntSummary, trial: &Trial) -> String {
     if !untried.is_empty() {
         lines.push(format!("  faults not tried: {}; add them with --nemesis", untried.join(", ")));
     }
-    if hunt.verdict().is_pass() && runs > 0 {
+    if hunt.verdict() <= Verdict::Unproven && runs > 0 {
         lines.push(limits::describe(&hunt.reach));
     }
     let unreached: Vec<_> = hunt.unreached.iter().map(|faults| faults.join(" with ")).collect();

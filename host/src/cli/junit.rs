@@ -1,12 +1,16 @@
 //! `--junit FILE`: results in the JUnit XML format that CI systems display.
 
+use std::cmp::Reverse;
+use std::collections::HashSet;
 use std::io;
 use std::path::Path;
 
 use anyhow::Result;
 use glomers_campaign::targets;
+use glomers_campaign::trial::spec::shell::quoted;
 use glomers_campaign::verdict::{Criteria, RunResult, Verdict};
 use glomers_checker::checker::Valid;
+use glomers_protocol::excerpt;
 use glomers_report::findings;
 use glomers_simulator::Test;
 use quick_xml::Writer;
@@ -74,8 +78,7 @@ impl Problem {
             }
             _ => {
                 let finding = results.gravest().or(results.unjudged.first());
-                let kind =
-                    finding.map_or_else(|| "unknown".to_owned(), |finding| finding.problem().to_string());
+                let kind = finding.map_or_else(|| verdict.word().to_owned(), |it| it.problem().to_string());
                 (kind, results.reason(), explanation())
             }
         };
@@ -94,29 +97,40 @@ pub(super) struct Report {
     /// The output file. `None` without `--junit`, and after the results are written.
     file: Option<OutputFile>,
     suite: &'static str,
+    /// The variables of `--env`. CI systems publish the report, so it omits their values.
+    env: Vec<(String, String)>,
 }
 
 impl Report {
     /// Opens the file, so that a bad path fails before the work is done. An earlier report is replaced by one
     /// that says that the command has not finished, so CI never reads old results.
     pub fn begin(path: Option<&Path>, suite: &'static str) -> Result<Report> {
-        let report = Report { file: path.map(|path| OutputFile::open(path, &FORMAT)).transpose()?, suite };
+        let file = path.map(|path| OutputFile::open(path, &FORMAT)).transpose()?;
+        let report = Report { file, suite, env: Vec::new() };
         if report.file.as_ref().is_some_and(OutputFile::is_disposable) {
             report.write_unfinished()?;
         }
         Ok(report)
     }
 
+    /// Keeps the values of these variables out of the report.
+    pub fn hiding<'e>(mut self, env: impl IntoIterator<Item = &'e (String, String)>) -> Report {
+        self.env.extend(env.into_iter().cloned());
+        // A value may be the start of another.
+        self.env.sort_by_key(|(_, value)| Reverse(value.len()));
+        self
+    }
+
     /// Writes the results.
     pub fn finish(mut self, cases: &[Case], inputs: Inputs<'_>) -> Result<()> {
-        self.file.take().map_or(Ok(()), |file| file.write(&document(self.suite, cases)?, inputs))
+        self.file.take().map_or(Ok(()), |file| file.write(&document(self.suite, cases, &self.env)?, inputs))
     }
 
     fn write_unfinished(&self) -> Result<()> {
         let problem =
             Problem::error("unfinished", "the command ended without a result; see its output".to_owned());
         let cases = [Case { name: self.suite.to_owned(), seconds: 0.0, problem: Some(problem) }];
-        self.file.as_ref().map_or(Ok(()), |file| file.write(&document(self.suite, &cases)?, &Vec::new))
+        self.file.as_ref().map_or(Ok(()), |file| file.write(&document(self.suite, &cases, &[])?, &Vec::new))
     }
 }
 
@@ -131,7 +145,7 @@ impl Drop for Report {
     }
 }
 
-fn document(suite: &str, cases: &[Case]) -> io::Result<Vec<u8>> {
+fn document(suite: &str, cases: &[Case], env: &[(String, String)]) -> io::Result<Vec<u8>> {
     let count = |is_failure: bool| {
         let problems = cases.iter().filter_map(|case| case.problem.as_ref());
         problems.filter(|problem| problem.is_failure == is_failure).count().to_string()
@@ -151,14 +165,20 @@ fn document(suite: &str, cases: &[Case]) -> io::Result<Vec<u8>> {
     xml.create_element("testsuites").with_attributes(totals()).write_inner_content(|xml| {
         let element = xml.create_element("testsuite").with_attributes(totals());
         element
-            .write_inner_content(|xml| cases.iter().try_for_each(|case| write_case(xml, &suite, case)))
+            .write_inner_content(|xml| cases.iter().try_for_each(|case| write_case(xml, &suite, case, env)))
             .map(drop)
     })?;
     Ok([xml.into_inner(), b"\n".to_vec()].concat())
 }
 
-fn write_case(xml: &mut Writer<Vec<u8>>, suite: &str, case: &Case) -> io::Result<()> {
-    let (name, time) = (legal(&case.name), format!("{:.3}", case.seconds));
+fn write_case(
+    xml: &mut Writer<Vec<u8>>,
+    suite: &str,
+    case: &Case,
+    env: &[(String, String)],
+) -> io::Result<()> {
+    let public = |text: &str| legal(&without_values(text, env));
+    let (name, time) = (public(&case.name), format!("{:.3}", case.seconds));
     let element = xml.create_element("testcase").with_attributes([
         ("name", &*name),
         ("classname", suite),
@@ -171,11 +191,40 @@ fn write_case(xml: &mut Writer<Vec<u8>>, suite: &str, case: &Case) -> io::Result
     let text = if details.starts_with(message) { details.clone() } else { format!("{message}\n{details}") };
     let problem = |xml: &mut Writer<Vec<u8>>| {
         xml.create_element(if *is_failure { "failure" } else { "error" })
-            .with_attributes([("type", &*legal(kind)), ("message", &*legal(message))])
-            .write_text_content(BytesText::new(&legal(text.trim_end())))
+            .with_attributes([("type", &*public(kind)), ("message", &*public(message))])
+            .write_text_content(BytesText::new(&public(text.trim_end())))
             .map(drop)
     };
     element.write_inner_content(problem).map(drop)
+}
+
+/// Replaces each assignment of a variable with `KEY="$KEY"`, so that a replay command still works. Also masks
+/// the value where a node has printed it, even if it is escaped or cut off there.
+fn without_values(text: &str, env: &[(String, String)]) -> String {
+    /// Shorter texts, such as `1` or `off`, occur everywhere by chance.
+    const SHORTEST: usize = 4;
+    /// This much of a longer value is enough to recognize it.
+    const WINDOW: usize = 10;
+    let mut text = text.to_owned();
+    for (key, value) in env.iter().filter(|(_, value)| !value.is_empty()) {
+        let plain = format!("{key}={value}");
+        for spelling in [quoted(&plain), format!("{key}={}", quoted(value)), plain] {
+            let reference = format!("{key}=\"${key}\"");
+            text = text.replace(&excerpt(&spelling, usize::MAX), &reference).replace(&spelling, &reference);
+        }
+    }
+    let text = Vec::from_iter(text.chars());
+    let mut shown = text.clone();
+    let is_escaped = |c: char| c.is_control() || "\"'\\".contains(c);
+    for part in env.iter().flat_map(|(_, value)| value.split(is_escaped).chain([&**value])) {
+        let part = Vec::from_iter(part.chars());
+        let length = part.len().clamp(SHORTEST, WINDOW);
+        let secrets: HashSet<&[char]> = part.windows(length).collect();
+        for (at, _) in text.windows(length).enumerate().filter(|(_, it)| secrets.contains(it)) {
+            shown[at..at + length].fill('*');
+        }
+    }
+    String::from_iter(shown)
 }
 
 /// Replaces the characters that XML 1.0 forbids even when they are escaped.
@@ -190,12 +239,27 @@ mod tests {
     use super::*;
 
     #[test]
+    fn no_spelling_of_a_variable_s_value_remains() {
+        for value in ["hunter2", "it's a \"hunter2\" $x", "first line\nhunter2\tx", &"hunter2".repeat(50)] {
+            let env = [("TOKEN".to_owned(), value.to_owned()), ("N".to_owned(), "1".to_owned())];
+            let hidden = |text: String| without_values(&text, &env);
+            let replay = format!("test --env {} --env N=1 --seed 1", quoted(&format!("TOKEN={value}")));
+            assert_eq!(hidden(replay), r#"test --env TOKEN="$TOKEN" --env N="$N" --seed 1"#);
+            for output in
+                [format!("{value:?}"), quoted(value), excerpt(value, 40), format!("n0 said {value}.")]
+            {
+                assert!(!hidden(output.clone()).contains("hunter2"), "{output}");
+            }
+        }
+    }
+
+    #[test]
     fn a_node_s_text_stays_text() {
         let text = "</failure>\"&\u{1b}[0m\0".to_owned();
         let problem =
             Problem { is_failure: true, kind: text.clone(), message: text.clone(), details: text.clone() };
-        let xml =
-            document(&text, &[Case { name: text.clone(), seconds: 1.0, problem: Some(problem) }]).unwrap();
+        let xml = document(&text, &[Case { name: text.clone(), seconds: 1.0, problem: Some(problem) }], &[])
+            .unwrap();
         let xml = String::from_utf8(xml).unwrap();
         assert_eq!(xml.matches("</failure>").count(), 1, "{xml}");
         assert!(

@@ -4,7 +4,7 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, anyhow, bail, ensure};
 use glomers_campaign::project_file::{self, ProjectFile};
 use glomers_campaign::subject::server::ServerSource;
 use glomers_campaign::trial::spec::{TestSpec, shell};
@@ -58,12 +58,8 @@ pub(super) fn directory() -> PathBuf {
 pub(super) fn choices(directory: &Path) -> Result<Vec<ProjectTest>> {
     let file = directory.join(project_file::NAME);
     for words in ProjectFile::read(&file)?.tests.into_iter().flatten() {
-        let mut flags: Arguments =
-            shell::parse(&words).with_context(|| format!("{}: {words}", file.display()))?;
+        let mut flags = entry(&words, directory).with_context(|| format!("{}: {words}", file.display()))?;
         if flags.spec.is_set("workload") {
-            if directory != Path::new(".") {
-                rebase(&mut flags, directory);
-            }
             match is_project(directory) {
                 _ if flags.has_code() => {}
                 true => flags.plugin = Some(as_argument(directory)),
@@ -78,20 +74,61 @@ pub(super) fn choices(directory: &Path) -> Result<Vec<ProjectTest>> {
         .collect())
 }
 
-/// Resolves the code and the invariants of an entry of `tests` in the directory of its `host.toml`.
-fn rebase(flags: &mut Arguments, directory: &Path) {
-    let resolved = |path: &Path| dunce::canonicalize(directory.join(path)).ok();
-    let successors = flags.spec.nemesis.iter_mut().flat_map(plugins_mut);
-    for plugin in flags.run.plugin.iter_mut().chain(successors) {
-        if let Some(path) = resolved(plugin.as_ref()) {
+/// Parses an entry of `tests`, and resolves its paths in the directory of its `host.toml`.
+pub(super) fn entry(words: &str, directory: &Path) -> Result<Arguments> {
+    let mut flags: Arguments = shell::parse(words)?;
+    ensure!(
+        flags.challenge.is_none(),
+        "an entry of `tests` cannot name a challenge; pin it under [challenges]"
+    );
+    if dunce::canonicalize(directory).ok() == dunce::canonicalize(".").ok() {
+        return Ok(flags);
+    }
+    let has_store = flags.run.is_set("store");
+    let (run, spec) = (&mut *flags.run, &mut *flags.spec);
+    let successors = spec.nemesis.iter_mut().flat_map(plugins_mut);
+    for plugin in
+        run.plugin.iter_mut().chain(successors).chain(spec.node_plugin.iter_mut().map(|it| &mut it.1))
+    {
+        if let Ok(path) = dunce::canonicalize(directory.join(&*plugin)) {
             *plugin = as_argument(&path);
         }
     }
-    let run = &mut *flags.run;
-    for path in [&mut run.program, &mut run.bin, &mut flags.spec.invariants].into_iter().flatten() {
+    let paths = [&mut run.program, &mut run.bin, &mut run.junit, &mut spec.invariants, &mut spec.nodes_file];
+    let outputs = flags.coverage.iter_mut().flatten().chain(has_store.then_some(&mut run.store));
+    for path in paths.into_iter().flatten().chain(outputs) {
         *path = directory.join(&*path);
     }
+    for pattern in &mut run.schedule {
+        *pattern = from_here(&directory.join(&*pattern));
+    }
+    Ok(flags)
 }
+
+/// The flags of a project's test, in which each typed flag replaces the same option.
+pub(super) fn overridden(mut flags: Arguments, typed: &Arguments) -> Result<Arguments> {
+    if has_nodes(&typed.spec) {
+        flags.spec = flags.spec.without(&NODE_FLAGS)?;
+    }
+    if typed.has_code() {
+        (flags.plugin, flags.program, flags.bin) = Default::default();
+        flags.program_arguments.clone_from(&typed.program_arguments);
+    }
+    if typed.seed.is_some() || typed.seeds.is_some() || typed.run.is_set("test-count") {
+        flags.run = flags.run.without(&["seeds", "test-count"])?;
+    }
+    flags.shrink &= !typed.no_shrink;
+    flags.no_shrink &= !typed.shrink;
+    flags.run = flags.run.overlay(&typed.run).map_err(|error| match flags.seeds {
+        Some(_) => anyhow!("{error}; pass --seed N to run one seed"),
+        None => error.into(),
+    })?;
+    let coverage = typed.coverage.clone().or(flags.coverage);
+    Ok(Arguments { spec: flags.spec.overlay(&typed.spec)?, coverage, ..flags })
+}
+
+/// The flags that give the number or the names of the nodes.
+pub(super) const NODE_FLAGS: [&str; 4] = ["node-count", "nodes", "node", "nodes-file"];
 
 /// The choices in the working directory. In a subdirectory, they are the tests of the code that is there, if any.
 fn choices_here() -> Result<Vec<ProjectTest>> {
@@ -160,41 +197,36 @@ pub(super) enum Command {
 
 /// Whether flags give the number or the names of the nodes.
 pub(super) fn has_nodes(spec: &TestSpec) -> bool {
-    ["node-count", "nodes", "node", "nodes-file"].iter().any(|flag| spec.is_set(flag))
+    NODE_FLAGS.iter().any(|flag| spec.is_set(flag))
 }
 
 /// Completes typed flags with the project's test, if they name a challenge or no code, and prints that choice.
 /// Runs the `build` command of a pinned solution.
 pub(super) fn complete(typed: &Arguments, command: Command) -> Result<Arguments> {
     let Some(test) = choose(typed, command)? else { return with_server_above(typed) };
-    let (title, ProjectTest { challenge, flags: project, solution }) = (test.title(), test);
-    let mut flags = typed.clone();
-    if !typed.has_code() {
-        (flags.plugin, flags.program, flags.bin) =
-            (project.plugin.clone(), project.program.clone(), project.bin.clone());
-        flags.program_arguments.clone_from(&project.program_arguments);
-    }
+    let (title, ProjectTest { challenge, flags: mut project, solution }) = (test.title(), test);
     let is_other = typed.spec.is_set("workload") && typed.spec.workload != project.spec.workload;
-    let mut spec = project.spec.clone();
     if is_other {
-        spec = TestSpec::default();
-        (spec.settings, spec.env) = (project.spec.settings.clone(), project.spec.env.clone());
+        let mut code =
+            Arguments { program_arguments: project.program_arguments.clone(), ..Arguments::default() };
+        (code.plugin, code.program, code.bin) =
+            (project.plugin.take(), project.program.take(), project.bin.take());
+        (code.spec.settings, code.spec.env) = (project.spec.settings.clone(), project.spec.env.clone());
+        project = code;
     } else if command == Command::Hunt {
-        spec = for_hunt(&spec)?;
-    } else if typed.targets.is_empty() && !typed.is_real_time() {
-        flags.targets.clone_from(&project.targets);
-        flags.seeds = typed.seeds.or(project.seeds.filter(|_| typed.run.to_string().is_empty()));
+        // A hunt chooses the load and the number of its runs, and has no targets.
+        project.spec = project.spec.without(&["rate", "time-limit"])?;
+        project.run = project.run.without(&["seeds", "test-count", "check-determinism", "target"])?;
+    } else if challenge.is_some() && typed.is_real_time() {
+        project.targets.clear();
     }
-    if has_nodes(&typed.spec) {
-        (spec.node_count, spec.nodes, spec.node, spec.nodes_file) = Default::default();
-    }
-    flags.spec = spec.overlay(&typed.spec).with_context(|| format!("the flags of {title}"))?;
+    let mut flags = overridden(project, typed).with_context(|| format!("the flags of {title}"))?;
     // A solution need not survive faults that its challenge does not have.
     if command == Command::Hunt && challenge.is_some() && !is_other {
         flags.spec.nemesis.get_or_insert_default();
     }
     flags.challenge = challenge.filter(|_| !is_other).map(|it| it.id.to_owned());
-    if !typed.quiet && !typed.json {
+    if !flags.quiet && !flags.json {
         let part = if is_other { "the code of " } else { "" };
         announce(&format!("{part}{title}: {}", flags.replay_flags()));
     }
@@ -257,13 +289,4 @@ pub(super) fn choose(typed: &Arguments, command: Command) -> Result<Option<Proje
         [id] if tests.len() > 1 => list::named(id).next().map(of_challenge).transpose(),
         _ => Ok(tests.pop()),
     }
-}
-
-/// The flags without the load, which a hunt varies.
-fn for_hunt(spec: &TestSpec) -> Result<TestSpec> {
-    let mut words = shlex::split(&spec.to_string()).unwrap_or_default();
-    while let Some(at) = words.iter().position(|it| ["--rate", "--time-limit"].contains(&it.as_str())) {
-        words.drain(at..at + 2);
-    }
-    Ok(Vec::from_iter(words.iter().map(|word| shell::quoted(word))).join(" ").parse()?)
 }

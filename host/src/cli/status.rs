@@ -1,4 +1,4 @@
-//! The exit statuses, which match Maelstrom's (spec §2.2).
+//! The exit statuses. Their numbers are Maelstrom's (spec §2.2).
 
 use std::process::ExitCode;
 
@@ -22,8 +22,8 @@ pub(super) const INTERRUPTED: u8 = 130;
 /// The status of a command that ran tests.
 pub(super) fn of_verdict(verdict: Verdict) -> ExitCode {
     match verdict {
-        Verdict::Expected | Verdict::Valid | Verdict::Unproven => ExitCode::SUCCESS,
-        Verdict::Unknown => ExitCode::from(UNKNOWN),
+        Verdict::Expected | Verdict::Valid => ExitCode::SUCCESS,
+        Verdict::Unproven | Verdict::Unknown => ExitCode::from(UNKNOWN),
         Verdict::NotRun => ExitCode::from(INTERNAL_ERROR),
         Verdict::Missed | Verdict::Unexpected | Verdict::Invalid => ExitCode::from(INVALID),
     }

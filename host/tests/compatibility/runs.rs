@@ -44,7 +44,7 @@ pub fn assert_replayed(fixtures: &Fixtures, run: &str) {
 pub fn replay_journal(fixtures: &Fixtures, run: &str) -> Value {
     let status = match fixtures.json(&format!("{run}/results.json"))["verdict"].as_str().unwrap() {
         "invalid" => 1,
-        "unknown" => 2,
+        "unproven" | "unknown" => 2,
         _ => 0,
     };
     fixtures.run(&format!("test --no-report --schedule {run}/schedule.json"), status);
@@ -64,7 +64,7 @@ fn stored_runs_keep_their_verdicts() {
 #[test]
 fn a_stored_verdict_is_read_and_reproduced() {
     for fixtures in Fixtures::since("c4e64b01") {
-        for (verdict, status) in [("valid", 0), ("invalid", 1), ("unproven", 0), ("missed", 1)] {
+        for (verdict, status) in [("valid", 0), ("invalid", 1), ("unproven", 2), ("missed", 1)] {
             let run = format!("runs/{verdict}");
             unpack(&fixtures.path(&run), &fixtures.path("listed/broadcast/20260101T000000.000Z"));
             let listing = fixtures.run("runs listed", 0).to_lowercase();

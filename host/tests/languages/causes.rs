@@ -46,7 +46,7 @@ fn a_dead_task_is_quoted_once_in_every_output() {
             assert!(junit.to_lowercase().starts_with("lost"), "{junit}");
         }
         let words = "test -w txn-rw-register --consistency-models read-committed --node-count 2 --time-limit 2 --rate 100";
-        let unproven = run(&place, &format!("{words} --seed 1"), program, 0);
+        let unproven = run(&place, &format!("{words} --seed 1"), program, 2);
         assert!(unproven.contains("not replicated") && unproven.contains("KeyError: 'n"), "{unproven}");
     });
 }

@@ -144,7 +144,7 @@ fn a_race_on_one_key_fails_5b_before_the_main_run() {
 
 #[test]
 #[ignore = "suite: js-programs"]
-fn a_stored_run_keeps_its_verdict_on_a_reply_that_only_a_strict_check_rejects() {
+fn a_reply_that_maelstrom_ignores_fails_the_test_and_the_check() {
     let adds_despite_error = "let sum = 0;
         require('readline').createInterface({ input: process.stdin }).on('line', line => {
           const { src, dest, body } = JSON.parse(line);
@@ -159,8 +159,8 @@ fn a_stored_run_keeps_its_verdict_on_a_reply_that_only_a_strict_check_rejects() 
         let status =
             |words: &str| host(place.path(), &Vec::from_iter(words.split(' '))).status.code().unwrap();
         let test = "test -w g-counter --program main.js --node-count 1 --rate 50 --time-limit 2 --seed 1";
-        assert_eq!([test, "check store/latest", "check store/latest --strict"].map(status), [0, 0, 1]);
-        assert_eq!([&format!("{test} --strict"), "check store/latest"].map(status), [1, 1]);
+        let history = "check store/latest/history.jsonl -w g-counter";
+        assert_eq!([test, "check store/latest", history].map(status), [1, 1, 1]);
     });
 }
 
@@ -177,7 +177,7 @@ fn a_grade_says_what_the_nodes_did() {
                 "stopped answering `add`",
             ),
             ("3b", "broadcast-direct/does-not-answer-its-peers", "invalid", "received the `rumour`"),
-            ("3b", "broadcast-gossip/stores-positions-instead-of-values", "pass", "--scattered-values"),
+            ("3b", "broadcast-gossip/stores-positions-instead-of-values", "invalid", "--scattered-values"),
         ] {
             let row = &run(&format!("challenges {challenge}"), name)[0];
             assert!(row["verdict"] == verdict && row.to_string().contains(text), "{name}: {row}");

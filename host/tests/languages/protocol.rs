@@ -147,10 +147,10 @@ fn a_test_fails_by_default_only_if_maelstrom_s_would() {
         for (flags, template, when, expected, text) in [
             ("", "debug\nLINE", "init", 1, "Output that is not a message"),
             ("", "debug\nLINE", "all", 1, "Output that is not a message"),
-            ("", "debug\nLINE", "20", 0, "but Maelstrom would have stopped reading the output of n0"),
+            ("", "debug\nLINE", "20", 2, "but Maelstrom would have stopped reading the output of n0"),
             (" --availability total", "debug\nLINE", "20", 1, "Output that is not a message"),
             (" --protocol-violations warn", "debug\nLINE", "all", 0, "Everything looks good"),
-            ("", malformed, "20", 0, "Malformed RPC response"),
+            ("", malformed, "20", 1, "Malformed RPC response"),
         ] {
             let words = format!(
                 "test -w broadcast --node-count 1 --time-limit 5 --rate 20 --seed 1 --no-report{flags}"

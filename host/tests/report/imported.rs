@@ -77,13 +77,13 @@ fn a_run_of_maelstrom_shows_faults_and_logs_and_keeps_its_files() {
 
 #[test]
 #[ignore = "suite: browser"]
-fn a_partial_check_is_unproven_in_a_strict_report() {
+fn a_partial_check_is_unproven_in_a_report() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("h.edn");
     let line = |steps: &str| format!("{{:type :ok :process 0 :f :txn :value [{steps}]}}\n");
     fs::write(&file, line("[:append 1 1]") + &line("[:r 1 [1]]")).unwrap();
     for (model, verdict) in [("prefix", "UNPROVEN"), ("causal", "VALID")] {
-        let mut browser = report(&file, &["-w", "list-append", "--strict", "--consistency-models", model]);
+        let mut browser = report(&file, &["-w", "list-append", "--consistency-models", model]);
         assert_eq!(browser.text("#verdict"), verdict, "{model}");
         no_complaints(&browser);
     }

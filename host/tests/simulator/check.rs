@@ -182,7 +182,7 @@ fn what_is_proven_makes_a_history_invalid_whatever_cannot_be_judged() {
 }
 
 #[test]
-fn strictness_makes_suspicions_violations() {
+fn impossible_results_are_violations() {
     let unwritten = pair("txn", "[[:w 1 8]]", "[[:w 1 8]]") + &pair("txn", "[[:r 1 nil]]", "[[:r 1 9]]");
     let seen = pair("txn", "[[:w 3 8]]", "[[:w 3 8]]") + &pair("txn", "[[:r 3 nil]]", "[[:r 3 8]]");
     let zero = seen.clone() + &pair("txn", "[[:r 1 nil]]", "[[:r 1 0]]");
@@ -198,11 +198,9 @@ fn strictness_makes_suspicions_violations() {
         ("g-set", phantom, "element 2 that no client ever added"),
     ] {
         let (status, stdout) = judged(&["-", "-w", workload], &input);
-        let word = if warning.contains("nothing was checked") { "unproven" } else { "valid" };
-        assert!(status == 0 && stdout.starts_with(&format!("{workload}: {word}\n  warning: ")), "{stdout}");
-        assert!(stdout.contains(warning), "{stdout}");
-        let (status, stdout) = judged(&["-", "-w", workload, "--strict"], &input);
-        assert!(status == 1 && stdout.contains("INVALID") && !stdout.contains("warning"), "{stdout}");
+        let (expected, word) =
+            if warning.contains("nothing was checked") { (2, "unproven") } else { (1, "INVALID") };
+        assert!(status == expected && stdout.starts_with(&format!("{workload}: {word}\n")), "{stdout}");
         assert!(stdout.contains(warning), "{stdout}");
     }
 }
@@ -212,7 +210,7 @@ fn a_history_that_proves_nothing_rules_out_no_model() {
     let (status, stdout) =
         judged(&["-", "-w", "txn-rw-register", "--strict"], &pair("txn", "[[:w 1 8]]", "[[:w 1 8]]"));
     assert!(
-        status == 1 && stdout.contains("proves nothing") && !stdout.contains("this rules out"),
+        status == 2 && stdout.contains("proves nothing") && !stdout.contains("this rules out"),
         "{stdout}"
     );
 }

@@ -18,17 +18,22 @@ const CHATTY: &str = "-w broadcast --node-count 3 --target msgs-per-op=0.5";
 const THRIFTY: &str = "-w broadcast --node-count 3 --target msgs-per-op=50";
 const EARLY: &str = "-w echo --set fault=early --node-count 25 --cluster-wait 0s --strict";
 const REFUSING: &str = "-w unique-ids --node-count 1 --set fault=full";
+const MALFORMED: &str = "-w g-counter --node-count 1 --set fault=lose";
+const NO_CAS: &str = "-w lin-kv --node-count 1 --values 1000000";
 const BROKEN_WORKLOAD: &str = "-w picky-workload.wasm --option fails=request";
 
 /// The plugin, the flags, the scenario's `expect`, the verdict and the exit status.
-const RUNS: [(&str, &str, Option<&str>, &str, i32); 15] = [
+const RUNS: [(&str, &str, Option<&str>, &str, i32); 18] = [
     ("saboteur", CORRECT, None, "valid", 0),
     ("saboteur", CORRECT, Some("valid"), "expected", 0),
     ("saboteur", CORRECT, Some("lost-element"), "unexpected", 1),
     ("saboteur", LOSSY, None, "invalid", 1),
     ("saboteur", LOSSY, Some("valid"), "unexpected", 1),
     ("saboteur", LOSSY, Some("lost-element"), "expected", 0),
-    ("saboteur", REFUSING, None, "unproven", 0),
+    ("saboteur", REFUSING, None, "unproven", 2),
+    ("saboteur", MALFORMED, None, "invalid", 1),
+    ("saboteur", MALFORMED, Some("valid"), "unexpected", 1),
+    ("saboteur", NO_CAS, None, "unproven", 2),
     ("saboteur", EARLY, None, "invalid", 1),
     ("saboteur", UNSWAPPED, None, "unknown", 2),
     ("saboteur", UNSWAPPED, Some("valid"), "unknown", 2),
@@ -98,23 +103,23 @@ fn assert_stored(directory: &Path, verdict: &str) {
 #[test]
 fn a_hunt_is_unproven_only_if_its_runs_are() {
     let place = tempfile::tempdir().unwrap();
-    let hunt = |plugin: &str, flags: &str| {
+    let hunt = |plugin: &str, flags: &str, status: i32| {
         let plugin = glomers_test_support::plugins::plugin(plugin);
         let words = format!(
             "hunt -w txn-rw-register --plugin {} --node-count 2 --rate 100 --runs 12 --for 1h --json {flags}",
             plugin.display()
         );
-        serde_json::from_slice::<Value>(&assert_status(place.path(), &words, 0).stdout).unwrap()
+        serde_json::from_slice::<Value>(&assert_status(place.path(), &words, status).stdout).unwrap()
     };
     // Without a fault to commit, the saboteur is a correct single node that ignores its peers.
     let isolated =
-        hunt("saboteur", "--consistency-models read-uncommitted --nemesis partition --liveness=off");
+        hunt("saboteur", "--consistency-models read-uncommitted --nemesis partition --liveness=off", 2);
     assert!(
         isolated["verdict"] == "unproven"
             && isolated["doubt"]["reason"].to_string().contains("not replicated"),
         "{isolated}"
     );
-    assert_eq!(hunt("txn-rw-register", "--consistency-models read-atomic")["verdict"], "valid");
+    assert_eq!(hunt("txn-rw-register", "--consistency-models read-atomic", 0)["verdict"], "valid");
 }
 
 /// The line of `host dev`'s table for the only test of the project.
@@ -145,7 +150,7 @@ fn every_front_end_gives_the_same_verdict() {
         let scenario = directory.join("corpus/a.json");
         fs::write(&scenario, schedule.replacen('{', &format!("{{{field}"), 1)).unwrap();
 
-        let passes_in_dev = status == 0 && verdict != "unproven";
+        let passes_in_dev = status == 0;
         if expect.is_none() {
             assert_status(directory, &format!("test {flags} --plugin {name}"), status);
             assert_stored(directory, verdict);

@@ -40,6 +40,7 @@ mod options;
 mod planners;
 mod plugin_recovery;
 mod programs;
+mod project_tests;
 mod rare_conditions;
 mod rare_states;
 mod readiness;
@@ -63,5 +64,6 @@ mod user_files;
 mod verdicts;
 mod why;
 mod workloads;
+mod wrong_answers;
 
 glomers_test_support::prepare_process!();

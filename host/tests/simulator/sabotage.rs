@@ -140,7 +140,7 @@ fn refused_requests_are_counted_against_availability() {
 #[test]
 fn a_reply_with_an_extra_field_is_an_exception_that_names_the_field() {
     let run = run("unique-ids", "extra field", &[]);
-    assert_eq!(run.status(), 0, "exceptions alone do not invalidate a run: {}", run.stdout());
+    assert_eq!(run.status(), 1, "{}", run.stdout());
     assert!(
         run.stdout().contains("Malformed RPC response from n0: unexpected field `extra`"),
         "{}",

@@ -28,9 +28,7 @@ fn a_loop_that_is_allowed_ends_at_the_fixed_limit() {
 #[test]
 fn a_valid_run_in_which_nothing_was_judged_is_not_praised() {
     let run = test("-w lin-kv --plugin lin-kv --concurrency 2n --rate 0 --time-limit 1 -q");
-    assert_eq!((run.status(), run.stdout().contains("nothing was checked")), (0, true), "{}", run.stdout());
-    let strict = test("-w lin-kv --plugin lin-kv --concurrency 2n --rate 0 --time-limit 1 --strict");
-    assert_eq!(strict.status(), 1, "{}", strict.stdout());
+    assert_eq!((run.status(), run.stdout().contains("nothing was checked")), (2, true), "{}", run.stdout());
 }
 
 #[test]

@@ -27,13 +27,12 @@ pub fn advice(Plan { spec, trial, .. }: &Plan, Outcome { run, results, .. }: &Ou
     Some(format!("confirm: this run had no faults. {}", trial.subject.native_advice()?))
 }
 
-/// Like [`advice`], but adds the `--strict` and `--protocol-violations` flags of `spec` to the command if
-/// they differ from the plan's.
+/// Like [`advice`], but adds the `--protocol-violations` flag of `spec` to the command if it differs
+/// from the plan's.
 pub fn advice_with(plan: &Plan, outcome: &Outcome, spec: &TestSpec) -> Option<String> {
     let mut added = TestSpec::default();
     added.protocol_violations =
         spec.protocol_violations.filter(|it| Some(*it) != plan.spec.protocol_violations);
-    added.strict = spec.strict.filter(|it| Some(*it) != plan.spec.strict);
     let flags = format!("{added} {NATIVE_FLAG}");
     advice(plan, outcome).map(|text| text.replacen(NATIVE_FLAG, flags.trim_start(), 1))
 }

@@ -155,9 +155,14 @@ impl Corpus {
             .with_context(|| format!("cannot read {}", file.display()))?;
         let before: Progress = serde_json::from_str(&text)
             .with_context(|| format!("{} is not a hunt progress file", file.display()))?;
-        // Ignore the version of the process model, so that a hunt can resume under a newer version.
+        // Ignore the version of the process model, so that a hunt can resume under a newer version. Older
+        // hunts recorded `--strict=answers`, which is now the default.
         let is_same = |mut spec: TestSpec| {
             spec.process_model = self.spec.process_model;
+            let is_default = |spec: &TestSpec| spec.strict != Some(glomers_simulator::Strict::All);
+            if is_default(&spec) && is_default(&self.spec) {
+                spec.strict = self.spec.strict;
+            }
             spec == self.spec
         };
         ensure!(

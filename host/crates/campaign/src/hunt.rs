@@ -103,9 +103,9 @@ pub struct Inconclusive {
 }
 
 impl HuntSummary {
-    /// Whether the hunt passed, but with so few runs that it would have missed many bugs.
+    /// Whether the hunt found nothing, but with so few runs that it would have missed many bugs.
     pub fn has_hardly_searched(&self) -> bool {
-        self.verdict().is_pass() && self.tally.runs < FEW_RUNS
+        self.verdict() <= Verdict::Unproven && self.tally.runs < FEW_RUNS
     }
 
     /// The verdict of the whole hunt.

@@ -1,6 +1,6 @@
 //! Chooses a hunt's defaults for the options that the user has not set.
 //!
-//! A hunt enables strict checks, the liveness check, swarm testing, search strategies and a standard set of
+//! A hunt enables the liveness check, swarm testing, search strategies and a standard set of
 //! faults. It also uses the operator actions, settings, faults and invariants that the nodes declare.
 
 use std::sync::atomic::Ordering::Relaxed;
@@ -14,7 +14,7 @@ use glomers_simulator::network::LinkMode;
 use glomers_simulator::operator::Declaration;
 use glomers_simulator::random::Seed;
 use glomers_simulator::strategies::Delay;
-use glomers_simulator::{Run, Strict, Test};
+use glomers_simulator::{Run, Test};
 
 use crate::trial::Trial;
 use crate::trial::declared::{DECLARED, declared_settings};
@@ -62,7 +62,6 @@ pub(crate) fn apply(spec: &mut TestSpec, build: impl FnOnce(&TestSpec) -> Result
 
 /// Adds the defaults that do not depend on the subject.
 pub(crate) fn add_flags(spec: &mut TestSpec) {
-    spec.strict.get_or_insert(Strict::Answers);
     spec.liveness.get_or_insert(LivenessMode::All);
     if spec.swarm.is_none() {
         spec.swarm = Some(Parts::ALL);

@@ -6,7 +6,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use anyhow::Result;
-use glomers_checker::checker::{Problem, Valid};
+use glomers_checker::checker::Problem;
 use glomers_simulator::random::Seed;
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
 
@@ -14,7 +14,7 @@ use super::deadline::Deadline;
 use super::{Campaign, Event, Plan};
 use crate::counterexample::why_large;
 use crate::targets::{self, Target};
-use crate::verdict::{Criteria, RunResult, Verdict};
+use crate::verdict::{Criteria, RunResult, Verdict, has_unexplained_doubt};
 
 /// The maximum number of runs to store for each kind of failure. The user can reproduce the other failures
 /// from their seeds.
@@ -64,10 +64,8 @@ pub struct FailedSeed {
 pub struct SweepSummary {
     /// The failures, in the order of their seeds.
     pub failures: Vec<FailedSeed>,
-    /// Whether at least one run had enough successful operations for its verdict to be meaningful.
+    /// Whether at least one run passed.
     pub is_conclusive: bool,
-    /// Whether any run passed with the verdict `Unproven`, which is only weak evidence of correctness.
-    has_unproven: bool,
     /// The number of failures of each kind.
     kinds: BTreeMap<String, usize>,
 }
@@ -75,10 +73,7 @@ pub struct SweepSummary {
 impl SweepSummary {
     /// The overall verdict of the sweep.
     pub fn verdict(&self) -> Verdict {
-        let without_failures = Verdict::of_check(
-            if self.is_conclusive { Valid::True } else { Valid::Unknown },
-            self.has_unproven,
-        );
+        let without_failures = if self.is_conclusive { Verdict::Valid } else { Verdict::Unknown };
         self.failures.iter().map(|failure| failure.verdict).max().unwrap_or(without_failures)
     }
 
@@ -105,7 +100,7 @@ impl Campaign<'_> {
                 .filter(|_| !deadline.is_over())
                 .map(|offset| Seed(options.first.wrapping_add(offset)));
             seeds.try_for_each(|seed| self.run_seed(seed, options, &deadline, &summary))?;
-            let is_final = |failure: &FailedSeed| failure.verdict != Verdict::Unknown;
+            let is_final = |failure: &FailedSeed| failure.verdict > Verdict::Unknown;
             if deadline.is_over() || options.stops_at_first && lock(&summary).failures.iter().any(is_final) {
                 break;
             }
@@ -134,12 +129,14 @@ impl Campaign<'_> {
         let criteria = Criteria { allows_unavailability: trial.swarm.is_some(), ..criteria.clone() };
         let run = RunResult { verdict: criteria.judge(test, &outcome), outcome };
         let (verdict, results) = (run.verdict, &run.outcome.results);
-        lock(summary).is_conclusive |= results.is_telling();
-        lock(summary).has_unproven |= verdict == Verdict::Unproven;
-        if verdict.is_pass() || verdict == Verdict::Missed {
+        lock(summary).is_conclusive |= verdict.is_pass();
+        let is_excused = verdict == Verdict::Unproven
+            && criteria.allows_unavailability
+            && !has_unexplained_doubt(test, results);
+        if verdict <= Verdict::Unproven || verdict == Verdict::Missed {
             self.emit(Event::SeedValid(seed, results))?;
         }
-        if verdict.is_pass() {
+        if verdict.is_pass() || is_excused {
             return Ok(());
         }
         let problem = results.gravest().or(results.unjudged.first()).map(|finding| finding.problem());
@@ -150,7 +147,7 @@ impl Campaign<'_> {
             kind: match &problem {
                 _ if verdict == Verdict::Missed => format!("missed {}", targets::named(&missed)),
                 Some(problem) => problem.to_string(),
-                None => "unknown".to_owned(),
+                None => verdict.word().to_owned(),
             },
             problem,
             missed,

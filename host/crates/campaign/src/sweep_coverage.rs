@@ -42,7 +42,8 @@ impl Coverage {
     /// Records the warnings of a run that has no violation, and any reason to doubt its verdict.
     pub fn add_fine(&mut self, seed: Seed, results: &Results) {
         let refused = results.doubt.iter().flat_map(|_| &results.errors.findings);
-        self.warn(seed, refused.chain(results.doubts()));
+        let is_other = |warning: &&Finding| Some(&warning.text) != results.doubt.as_ref();
+        self.warn(seed, refused.chain(results.doubts().filter(is_other)));
         let doubt = results.doubt.clone().map(|doubt| (seed.0, doubt));
         self.doubt = self.doubt.take().into_iter().chain(doubt).min();
     }

@@ -2,10 +2,10 @@
 
 use std::io::Read;
 
-use crate::checker::Checked;
 use crate::checker::catalog::{self, Options};
 use crate::checker::skipped::Vocabulary;
 use crate::checker::verdict::NO_RESULTS;
+use crate::checker::{Checked, Valid};
 use crate::error::Error;
 use crate::history::{History, Kind, Op, Recorded, is_transaction, read_histories};
 
@@ -69,6 +69,11 @@ impl Checker {
             history,
             Vocabulary { operations: expected, has_keys: self.entry.has_keys(&self.options) },
         );
+        result.hold_strictly();
+        result
+            .unjudged
+            .extend(result.warnings.extract_if(.., |warning| warning.says_that_nothing_was_judged()));
+        result.valid = result.valid.max(Valid::of(&[], &result.unjudged));
         Ok(result)
     }
 

@@ -78,11 +78,11 @@ pub use self::run::live;
 #[doc(hidden)]
 pub use self::run::notes::of_entries as notes_of_entries;
 
-/// The additional checks that can fail a run which Maelstrom's checkers accept.
+/// The values of `--strict`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Strict {
-    /// Rejects replies that no correct system gives.
+    /// Rejects replies that no correct system gives, as every test does.
     Answers,
     /// Like `Answers`, and also rejects output after which Maelstrom would stop reading a node.
     All,
@@ -118,7 +118,7 @@ pub struct Test {
     pub start_spread_ns: u64,
     /// A runnable node waits for a time drawn uniformly from below this bound, as on an overloaded machine.
     pub scheduling_jitter_ns: u64,
-    /// The checks that apply in addition to Maelstrom's.
+    /// Whether the run also fails on output after which Maelstrom would stop reading a node.
     pub strict: Option<Strict>,
     /// Whether node states are recorded, and which invariants they must satisfy.
     pub inspection: Inspection,
@@ -206,11 +206,6 @@ impl Test {
     /// Whether the run adds the extra plugin swaps that swap model 3 introduced.
     pub(crate) fn varies_swaps(&self) -> bool {
         self.variation.varies_swaps && self.faults.successor().is_some()
-    }
-
-    /// Whether the verdict depends on the replies that Maelstrom's checkers ignore.
-    pub(crate) fn checks_ignored_replies(&self) -> bool {
-        self.strict.is_some() && self.variation.model.uses_all_evidence()
     }
 
     /// All kinds of fault that the nemesis or the adversary may inject.

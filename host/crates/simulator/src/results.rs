@@ -296,8 +296,11 @@ impl Results {
         let by_f = &self.stats.by_f;
         let succeeded = by_f.values().filter(|counts| counts.ok_count > 0).count();
         let lacks_swap = self.unjudged.iter().any(|finding| finding.kind == Anomaly::SwapRefused);
-        self.valid == Valid::True
-            || (self.workload.valid == Valid::True && succeeded >= by_f.len().min(2) && !lacks_swap)
+        let is_unchecked = |it: &Finding| it.says_that_nothing_was_judged() && it.which.is_none();
+        let has_successes = succeeded >= by_f.len().min(2);
+        !self.warnings.iter().any(is_unchecked)
+            && (self.valid == Valid::True && self.stats.total.valid == Valid::True
+                || self.workload.valid == Valid::True && has_successes && !lacks_swap)
     }
 
     /// Looks up a number in the workload checker's JSON result by its key path.

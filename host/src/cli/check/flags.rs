@@ -44,14 +44,9 @@ pub(in crate::cli) struct CheckOptions {
     #[arg(long)]
     independent: bool,
 
-    /// Also fail on anomalies that the original checkers accept.
-    ///
-    /// These are a read of a value that no client wrote, an empty read after an acknowledged write, set
-    /// elements that no client added or that only some final reads contain, a counter without a final
-    /// read, a duplicate or phantom dequeue, an echo that timed out without a fault, a fractured read, and a
-    /// violation of causal consistency. A model that is checked only in part gives the verdict `unproven`.
-    #[arg(long)]
-    pub(super) strict: bool,
+    /// Has no effect, because wrong results always fail.
+    #[arg(long = "strict", hide = true)]
+    _strict: bool,
 
     #[command(flatten)]
     checker: CheckerFlags,
@@ -118,7 +113,6 @@ impl CheckOptions {
             options: self.options.clone(),
             consistency_models: self.consistency_models.clone(),
             independent: self.independent,
-            strict: self.strict,
             checker: CheckerOptions {
                 anomalies: flags.anomalies,
                 wfr_keys: flags.wfr_keys,
@@ -154,7 +148,6 @@ impl CheckOptions {
         let settings = self.options.iter().map(|(name, value)| ("--option", Some(format!("{name}={value}"))));
         let switches = [
             ("--independent", self.independent),
-            ("--strict", self.strict),
             ("--wfr-keys", flags.wfr_keys),
             ("--sequential-keys", flags.sequential_keys),
             ("--linearizable-keys", flags.linearizable_keys),

@@ -8,8 +8,7 @@ use glomers_campaign::trial::spec::shell::{self, quoted};
 use glomers_protocol::HOST;
 use glomers_simulator::rejection::ProtocolViolations;
 
-use crate::cli::terminal::note;
-use crate::cli::{advice, host_test, plugin};
+use crate::cli::{host_test, project_test};
 
 /// One test to run after each save.
 pub(super) struct TestEntry {
@@ -38,7 +37,7 @@ pub(super) fn tests(
     let mut lines: Vec<_> = workloads.iter().map(|name| format!("-w {}", quoted(name))).collect();
     let file = dir.join(project_file::NAME);
     if lines.is_empty() && is_server && ProjectFile::read(&file)?.tests.is_none() {
-        let test = TestEntry::new(dir, more.clone())?;
+        let test = TestEntry::new(dir, "", &more)?;
         return Ok(vec![TestEntry { words: format!("[server]{more}"), ..test }]);
     }
     if lines.is_empty() {
@@ -51,7 +50,7 @@ pub(super) fn tests(
         lines = ProjectFile::read(&file)?.tests.unwrap_or_default();
         ensure!(!lines.is_empty(), "{}: `tests` is empty; add one, such as \"-w echo\"", file.display());
     }
-    lines.into_iter().map(|words| TestEntry::new(dir, words + &more)).collect()
+    lines.into_iter().map(|words| TestEntry::new(dir, &words, &more)).collect()
 }
 
 /// The paths or patterns of the tests' scenario and invariant files. Empty if the list of tests cannot be
@@ -67,22 +66,24 @@ pub(super) fn files(dir: &Path, workloads: &[String], more: &[String]) -> Vec<Pa
 impl TestEntry {
     /// Warns about the flags that have no effect.
     pub fn warn_ignored(&self) {
-        advice::dropped_faults(&shlex::split(&self.words).unwrap_or_default()).into_iter().for_each(note);
         self.flags.warn_ignored_by(&format!("{HOST} dev"));
     }
 
-    fn new(dir: &Path, words: String) -> Result<TestEntry> {
-        let mut flags: host_test::Arguments = shell::parse(&words).with_context(|| words.clone())?;
+    /// The test of an `entry` in the `host.toml` of `dir`, with the `typed` flags.
+    fn new(dir: &Path, entry: &str, typed: &str) -> Result<TestEntry> {
+        let words = format!("{entry}{typed}");
+        let parse = || project_test::overridden(project_test::entry(entry, dir)?, &shell::parse(typed)?);
+        let mut flags = parse().with_context(|| words.clone())?;
+        ensure!(
+            !flags.check_determinism && flags.junit.is_none(),
+            "{words}: `{HOST} dev` cannot apply --check-determinism or --junit; pass them to `{HOST} test`"
+        );
         ensure!(
             !flags.is_real_time(),
             "{words}: `{HOST} dev` runs only simulated tests; use `{HOST} test` for real processes"
         );
         if flags.schedule.is_empty() {
             flags.spec.protocol_violations.get_or_insert(ProtocolViolations::Fail);
-        }
-        // Scenario paths are relative to the project, regardless of the working directory.
-        for pattern in &mut flags.schedule {
-            *pattern = plugin::from_here(&dir.join(&*pattern));
         }
         Ok(TestEntry { words, flags })
     }

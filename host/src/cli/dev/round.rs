@@ -105,11 +105,6 @@ impl SeedResult {
             }
         }
     }
-
-    /// Whether the run passed with enough activity for the pass to be meaningful.
-    fn is_proven(&self) -> bool {
-        self.verdict < Verdict::Unproven
-    }
 }
 
 /// The run to explain: the first failure, or the first run if all passed.
@@ -135,7 +130,8 @@ impl Rounds {
                     return Ok(None);
                 }
                 runs.iter().for_each(|run| run.warn_of_state(&mut warned));
-                let failures: Vec<&SeedResult> = runs.iter().filter(|result| !result.is_proven()).collect();
+                let failures: Vec<&SeedResult> =
+                    runs.iter().filter(|result| !result.verdict.is_pass()).collect();
                 let has_passed = failures.is_empty();
                 let details = if has_passed {
                     self.metrics(&job.words, &runs)
@@ -144,7 +140,7 @@ impl Rounds {
                 };
                 all.push(TestSummary { words: job.words.clone(), has_passed, details });
                 let is_hanging = failures.iter().any(|result| result.is_hanging);
-                let selected = runs.iter().position(|result| has_passed || !result.is_proven());
+                let selected = runs.iter().position(|result| has_passed || !result.verdict.is_pass());
                 if shown.as_ref().is_none_or(|shown| shown.has_passed && !has_passed) {
                     let result = runs.swap_remove(selected.unwrap_or_default());
                     shown = Some(SelectedRun { job, result, has_passed });
@@ -237,7 +233,8 @@ impl Job {
         let TestEntry { words, flags } = entry;
         if flags.schedule.is_empty() {
             let first = flags.seed.map_or(1, |seed| seed.0);
-            let seeds = (0..flags.seeds.unwrap_or(1)).map(|offset| Seed(first.wrapping_add(offset)));
+            let seeds =
+                (0..flags.seeds.unwrap_or(flags.test_count)).map(|offset| Seed(first.wrapping_add(offset)));
             let (words, seeds, mut plan) = (words.clone(), seeds.collect(), flags.plan(Goal::Test)?);
             plan.trial.test.given_up = interrupt.cancel_flag();
             state_check::enable(&mut plan.trial.test);

@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::{Result, anyhow};
+use anyhow::{Result, anyhow, bail};
 use glomers_protocol::diagnostics::{self, Diagnostic};
 use glomers_toolchains::program::{self, Variant};
 use glomers_toolchains::{component_of, first_error, from_module, is_module, patch_files};
@@ -71,11 +71,23 @@ impl Subject {
 
     /// Sets a test's `--plugin` or `--program` to this subject, which must already be built.
     pub fn select(&self, test: &mut host_test::Arguments) -> Result<()> {
+        let named = test.plugin.as_deref().map(Path::new).or(test.program.as_deref()).map(Path::to_owned);
         (test.plugin, test.program) = match &self.code {
             Code::Plugin(value) => (Some(value.clone()), None),
             Code::Module => (Some(plugin::from_here(&binary_of(&self.sources)?)), None),
             Code::Program(typed) | Code::Server(Server { typed, .. }) => (None, Some(typed.clone())),
         };
+        let own = test.plugin.as_deref().map(Path::new).or(test.program.as_deref());
+        let real = |path: &Path| dunce::canonicalize(path).unwrap_or_else(|_| path.to_owned());
+        if let Some(named) =
+            named.filter(|it| Some(real(it)) != own.map(real) && it.as_os_str() != &*self.name)
+        {
+            bail!(
+                "a test names {}, but this command tests {}; remove its --plugin or --program",
+                named.display(),
+                self.name
+            );
+        }
         test.check_subject()
     }
 }

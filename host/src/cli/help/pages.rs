@@ -131,7 +131,7 @@ pub(super) const PAGES: &[Page] = &[
         ("Check transactions for snapshot isolation",
             "host check -w list-append --consistency-models snapshot-isolation h.edn"),
     ])
-    .common(&["workload", "consistency-models", "independent", "strict", "json"]),
+    .common(&["workload", "consistency-models", "independent", "json"]),
 
     Page::new("report", &[
         ("Open the report of the most recent run", "host report store/latest --open"),

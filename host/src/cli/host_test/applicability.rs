@@ -1,6 +1,6 @@
 //! Rejects or warns about options that do not apply to the way a test is run.
 
-use anyhow::Result;
+use anyhow::{Result, bail};
 use glomers_campaign::reset_disk;
 use glomers_campaign::trial::spec::{Ignored, TestOptions};
 use glomers_campaign::verdict::Verdict;
@@ -10,14 +10,23 @@ use super::Arguments;
 use crate::cli::terminal::note;
 
 impl Arguments {
-    /// Rejects plugin-only options if the code under test is a program.
+    /// Rejects plugin-only options if the code under test is a program. Also rejects `--nodes 5`: one node needs
+    /// no replication, so that test would pass a broken program.
     pub(in crate::cli) fn check_subject(&self) -> Result<()> {
+        if let ([name], []) | ([], [name]) = (&self.spec.nodes[..], &self.spec.node[..])
+            && self.spec.node_count.is_none()
+            && self.schedule.is_empty()
+            && name.parse::<u32>().is_ok_and(|count| count > 1)
+        {
+            bail!(
+                "--nodes takes names, so this would test one node named \"{name}\"; pass `--node-count {name}`"
+            );
+        }
         self.request().map_or(Ok(()), |request| request.check_plugin_options())
     }
 
     /// Warns about options that have no effect on the test.
     pub(in crate::cli) fn warn_ignored(&self) {
-        self.warn_of_count_as_name();
         if self.schedule.is_empty() {
             let mut ignored = self.spec.ignored();
             // An option may take effect only together with the default flags in a `[server]` table, so check
@@ -51,24 +60,10 @@ impl Arguments {
         }
     }
 
-    /// Warns about `--nodes 5`. One node needs no replication, so the test would pass a broken program.
-    fn warn_of_count_as_name(&self) {
-        let (flag, name) = match (&self.spec.nodes[..], &self.spec.node[..]) {
-            ([name], []) => ("--nodes", name),
-            ([], [name]) => ("--node", name),
-            _ => return,
-        };
-        if self.spec.node_count.is_none() && name.parse::<u32>().is_ok_and(|count| count > 1) {
-            note(format_args!(
-                "warning: {flag} {name} tests one node, whose name is \"{name}\"; for {name} nodes, pass `--node-count {name}`"
-            ));
-        }
-    }
-
     /// After a run that has not passed, says so if its workload was only the default.
     pub(in crate::cli) fn hint_at_workload(&self, verdict: Verdict) {
         let is_server = || self.request().is_ok_and(|request| request.source.defaults().is_some());
-        if !verdict.is_pass() && !self.spec.is_set("workload") && !is_server() {
+        if verdict > Verdict::Unproven && !self.spec.is_set("workload") && !is_server() {
             note(format_args!(
                 "without -w, the workload is {}; if your nodes implement another one, name it, as in `-w broadcast`",
                 self.spec.workload
@@ -84,10 +79,9 @@ impl Arguments {
                 "warning: --coverage has no effect in `{command}`; use `{HOST} test` or `{HOST} hunt`"
             ));
         }
-        warn(self.run.ignoring(&format!("by `{command}`"), |run, default| {
-            (run.open, run.trace.trace, run.check_determinism) = Default::default();
+        warn(self.run.ignoring(&format!("by `{command}`"), |run, _| {
+            (run.open, run.trace.trace) = Default::default();
             (run.log_stderr, run.log_net_send, run.log_net_recv, run.no_shrink) = Default::default();
-            run.test_count = default.test_count;
         }));
     }
 }

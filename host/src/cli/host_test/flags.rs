@@ -25,7 +25,7 @@ use crate::cli::workload::WorkloadName;
 /// fast, and the same seed reproduces the same run. With --bin, the nodes are native processes that run in
 /// real time.
 ///
-/// Exit status: 0 valid, 1 invalid, 2 unknown, 254 bad arguments, 255 error, 130 interrupted by Ctrl-C. If
+/// Exit status: 0 valid, 1 invalid, 2 unproven or unknown, 254 bad arguments, 255 error, 130 interrupted by Ctrl-C. If
 /// you interrupt --seeds, the results so far are printed first.
 #[derive(Args, Clone, Debug, Default)]
 #[group(skip)]

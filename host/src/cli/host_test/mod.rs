@@ -92,7 +92,7 @@ fn run_sequentially(
             break;
         }
     }
-    report.finish(&cases, &|| arguments.inputs())?;
+    report.hiding(&plan.spec.env).finish(&cases, &|| arguments.inputs())?;
     if arguments.shrink && worst == Verdict::Invalid {
         print_line("")?;
         shrinking::shrink_seed(plan, test.seed)?;

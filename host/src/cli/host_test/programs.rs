@@ -95,6 +95,7 @@ impl Arguments {
     /// The NATS servers for `--on nats`: those of `--nats`, or else servers that the test starts.
     fn engine(&self) -> Result<Engine> {
         if !self.nats.is_empty() {
+            glomers_nats::Access { servers: self.nats.clone(), ..Default::default() }.addresses()?;
             return Ok(Engine::Elsewhere(self.nats.clone()));
         }
         let server = glomers_toolchains::nats::require("`--on nats` needs")?;

@@ -58,12 +58,18 @@ impl Ready {
 
 /// Replays each schedule and prints its verdict, followed by a summary if there are several.
 pub(super) fn run(typed: &Arguments, report: Report) -> Result<ExitCode> {
+    let mut report = report.hiding(&typed.spec.env);
     let paths = scenario::paths(&typed.schedule)?;
     if typed.is_real_time() {
         glomers_processes::end_on_signals(output::report_signal)?;
     }
     let (mut verdicts, mut cases, mut tests) = (Vec::new(), Vec::new(), vec![typed.clone()]);
     for path in &paths {
+        // Even the error of a scenario that cannot start may quote its flags.
+        let stored = typed.junit.as_ref().and_then(|_| Scenario::read(path).ok());
+        if let Some(flags) = stored.and_then(|it| shell::parse::<Arguments>(&it.header.test).ok()) {
+            report = report.hiding(&flags.spec.env);
+        }
         let (verdict, case) = match prepare(typed, path) {
             Ok(ready) => {
                 tests.push(ready.arguments.clone());

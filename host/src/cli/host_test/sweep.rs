@@ -115,14 +115,11 @@ pub(super) fn run(
             format!("{} {others}seeds {first} to {}", trial.test.workload, first.wrapping_add(seeds - 1));
         cases.push(Case { name, seconds: wall, problem });
     }
-    report.finish(&cases, &|| arguments.inputs())?;
+    report.hiding(&plan.spec.env).finish(&cases, &|| arguments.inputs())?;
     if !arguments.quiet {
         let fine = match (is_inconclusive, &trial.swarm) {
             (true, _) => "every run was inconclusive",
             (false, Some(_)) => "no violations found",
-            (false, None) if sweep.verdict() == Verdict::Unproven => {
-                "no violations found, but some runs are unproven"
-            }
             (false, None) => "all valid",
         };
         let text = summary(seeds, coverage.runs as u64, first, failures, wall, fine)
@@ -157,10 +154,11 @@ pub(super) fn run(
     }
     let valid = match verdict {
         Verdict::Unknown => Valid::Unknown,
-        _ => Valid::from(verdict.is_pass()),
+        _ => Valid::from(verdict <= Verdict::Unproven),
     };
     arguments.hint_at_workload(verdict);
-    print_line(&last_words(valid, coverage.doubt.as_ref().map(|(_, doubt)| &**doubt)))?;
+    let doubt = coverage.doubt.as_ref().filter(|_| verdict == Verdict::Unproven);
+    print_line(&last_words(valid, doubt.map(|(_, doubt)| &**doubt)))?;
     Ok(status::of_verdict(verdict))
 }
 
@@ -175,8 +173,7 @@ fn describe(plan: &Plan, test: &Test, RunResult { outcome, verdict }: &RunResult
             &format!("seed {seed}: "),
             &targets::explain(&plan.criteria.targets, test, outcome),
         ),
-        (None, Verdict::Invalid) => findings::reason(&format!("seed {seed}: INVALID: "), results, history),
-        (None, _) => findings::reason(&format!("seed {seed}: unknown: "), results, history),
+        (None, _) => findings::reason(&format!("seed {seed}: {}: ", verdict.word()), results, history),
     }
 }
 

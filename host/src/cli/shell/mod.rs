@@ -15,7 +15,7 @@ use anyhow::{Context, Result, bail};
 use clap::Args;
 use glomers_campaign::Request;
 use glomers_campaign::project_file;
-use glomers_campaign::shell::{Concluder, Input, Shell};
+use glomers_campaign::shell::{Concluder, Input, Shell, UNSUPPORTED_FLAGS};
 use glomers_campaign::subject::plugin::PluginSource;
 use glomers_campaign::trial::spec::TestSpec;
 use glomers_protocol::HOST;
@@ -42,7 +42,7 @@ const WORKLOAD_HELP: &str = "Workload to generate and check (default: the first 
 /// On a terminal, virtual time follows the real clock. If the commands come from a pipe, virtual time
 /// advances only during `call` and `wait`.
 ///
-/// Exit status: 0 valid, 1 invalid or an error, 2 unknown, 130 cancelled, 254 bad arguments, 255 the nodes could not run.
+/// Exit status: 0 valid, 1 invalid or an error, 2 unproven or unknown, 130 cancelled, 254 bad arguments, 255 the nodes could not run.
 #[derive(Args, Clone)]
 #[command(mut_arg("workload", |flag| flag.value_parser(WorkloadName).hide_default_value(true).help(WORKLOAD_HELP).long_help(None)))]
 #[command(mut_arg("rate", |flag| flag.hide_default_value(true).help("Start a load of R operations per second").long_help(None)))]
@@ -163,14 +163,15 @@ impl Configuration {
         };
         let mut defaults = test.as_ref().map(defaults_of).transpose()?.unwrap_or_default();
         if project_test::has_nodes(typed) {
-            defaults.nodes.clear();
+            defaults = defaults.without(&project_test::NODE_FLAGS)?;
         }
-        let spec = defaults.overlay(typed)?;
+        let (spec, seed) =
+            (defaults.overlay(typed)?, seed.or(test.as_ref().and_then(|test| test.flags.seed)));
         if let Some(test) = test.filter(|_| is_first) {
             project_test::announce(&format!("{}: {spec:#} --plugin {}", test.title(), quoted(&self.plugin)));
         }
         let mut request = Request::new(Arc::new(PluginSource(self.plugin.clone())), spec, store);
-        (request.seed, request.log_level, request.has_report) = (*seed, (*log_level).into(), !no_report);
+        (request.seed, request.log_level, request.has_report) = (seed, (*log_level).into(), !no_report);
         // Loading a workload may build it.
         let _turn = terminal::lock(&builder::BUILDING);
         Shell::new(request, &self.scratch, &host_test::Arguments::default())
@@ -208,14 +209,16 @@ fn own_test(project: &Path) -> Result<Option<ProjectTest>> {
     Ok(tests.into_iter().find(is_own))
 }
 
-/// The workload of a test with its options, and the plugin's settings. A challenge for one node also keeps that
-/// count.
+/// The options of a test, except for the load and the faults, which the user types. A challenge gives only its
+/// workload with its options and the plugin's settings, and its node count if that is one.
 fn defaults_of(test: &ProjectTest) -> Result<TestSpec> {
     let spec = &test.flags.spec;
+    if test.challenge.is_none() {
+        return Ok(spec.without(&[UNSUPPORTED_FLAGS, &["rate"]].concat())?);
+    }
     let mut defaults: TestSpec = format!("-w {}", quoted(&spec.workload)).parse()?;
     (defaults.settings, defaults.workload_flags) = (spec.settings.clone(), spec.workload_flags.clone());
-    defaults.workload_flags.awkward_values.clear();
-    if test.challenge.is_some() && spec.node_count == Some(1) {
+    if spec.node_count == Some(1) {
         defaults.nodes = vec!["n1".to_owned()];
     }
     Ok(defaults)

@@ -20,18 +20,16 @@ fn verdict(workload: &str, flags: &str, history: &str) -> String {
 }
 
 #[test]
-fn a_strict_verdict_is_valid_only_for_a_model_that_is_checked_in_full() {
+fn a_verdict_is_valid_only_for_a_model_that_is_checked_in_full() {
     let histories =
         [history(2, "[:r 2 [1]] [:r 1 [1]]"), history(2, "[:r 2 [1]] [:r 1 []]"), history(0, "[:r 1 []]")];
     for (flags, expected) in [
-        ("causal --strict", ["0 valid", "1 invalid", "1 invalid"]),
-        ("causal,PRAM --strict", ["0 valid", "1 invalid", "1 invalid"]),
-        ("causal-cerone --strict", ["0 valid", "1 invalid", "0 unproven"]),
-        ("prefix --strict", ["0 unproven", "1 invalid", "0 unproven"]),
-        ("sequential --strict", ["0 unproven", "1 invalid", "1 invalid"]),
-        ("serializable,prefix --strict", ["0 valid", "1 invalid", "0 valid"]),
-        ("causal-cerone", ["0 valid"; 3]),
-        ("prefix", ["0 valid"; 3]),
+        ("causal", ["0 valid", "1 invalid", "1 invalid"]),
+        ("causal,PRAM", ["0 valid", "1 invalid", "1 invalid"]),
+        ("causal-cerone", ["0 valid", "1 invalid", "2 unproven"]),
+        ("prefix", ["2 unproven", "1 invalid", "2 unproven"]),
+        ("sequential", ["2 unproven", "1 invalid", "1 invalid"]),
+        ("serializable,prefix", ["0 valid", "1 invalid", "0 valid"]),
     ] {
         for workload in ["list-append", "txn-list-append"] {
             let verdicts = histories.each_ref().map(|history| verdict(workload, flags, history));
@@ -43,23 +41,24 @@ fn a_strict_verdict_is_valid_only_for_a_model_that_is_checked_in_full() {
 #[test]
 fn a_model_without_any_check_is_neither_valid_nor_invalid() {
     let history = history(2, "[:r 1 [1]]");
-    for flags in ["PRAM", "PRAM --strict", "causal"] {
-        assert_eq!(verdict("list-append", flags, &history), "2 unknown", "{flags}");
-        assert_eq!(verdict("txn-list-append", flags, &history), "0 unproven", "{flags}");
+    for workload in ["list-append", "txn-list-append"] {
+        assert_eq!(verdict(workload, "PRAM", &history), "2 unproven", "{workload}");
     }
 }
 
 #[test]
 fn a_simulated_run_gets_the_same_verdicts() {
-    for (flags, verdict) in
-        [("causal --strict", "valid"), ("prefix --strict", "unproven"), ("prefix", "valid")]
-    {
+    for (flags, verdict, status) in [("causal", "valid", 0), ("prefix", "unproven", 2)] {
         let run = test(&format!(
             "-w txn-list-append --plugin txn-list-append --time-limit 5 --seed 1 --no-report --consistency-models {flags}"
         ));
-        assert_eq!((run.status(), run.results()["verdict"].as_str()), (0, Some(verdict)), "{}", run.stdout());
+        assert_eq!(
+            (run.status(), run.results()["verdict"].as_str()),
+            (status, Some(verdict)),
+            "{}",
+            run.stdout()
+        );
 
-        // A later check takes `--strict` from the stored run.
         let stored = run.store.path().join("latest");
         let stored = stored.to_str().unwrap();
         for words in [&[stored][..], &[stored, "-w", "txn-list-append"]] {
@@ -86,7 +85,7 @@ fn a_causal_history_in_which_every_read_is_empty_is_unproven() {
         .concat()
     };
     for workload in ["list-append", "txn-list-append"] {
-        assert_eq!(verdict(workload, "causal --strict", &history(1)), "0 unproven");
-        assert_eq!(verdict(workload, "causal --strict", &history(0)), "1 invalid");
+        assert_eq!(verdict(workload, "causal", &history(1)), "2 unproven");
+        assert_eq!(verdict(workload, "causal", &history(0)), "1 invalid");
     }
 }

@@ -130,7 +130,7 @@ fn what_is_promised_can_be_told() {
         ("read", "[1 [[:r 0 nil]]]", "[1 [[:r 0 1]]]"),
     ]);
     for (checker, input, flags, without, with) in [
-        ("total-queue", &twice, &["--strict"][..], 0, 1),
+        ("total-queue", &twice, &["--strict"][..], 1, 1),
         ("multi-register", &preset, &["--initial", "{:x 0}"], 1, 0),
         ("multi-register", &tables, &["--independent"], 2, 0),
         ("bank", &overdrawn, &["--negative-balances"], 1, 0),
@@ -160,13 +160,11 @@ fn other_register_checkers_point_to_multi_register() {
 }
 
 #[test]
-fn an_echo_without_a_reply_fails_only_strict_checks_without_faults() {
+fn an_echo_without_a_reply_fails_without_faults() {
     let flags = "-w echo --plugin saboteur --node-count 1 --time-limit 10 --seed 1 --no-report";
-    for (more, expected) in [
-        ("--set fault=late", 0),
-        ("--set fault=late --strict=answers", 1),
-        ("--nemesis kill --nemesis-interval 1 --rate 50 --strict", 0),
-    ] {
+    for (more, expected) in
+        [("--set fault=late", 1), ("--nemesis kill --nemesis-interval 1 --rate 50 --strict", 0)]
+    {
         let run = test(&format!("{flags} {more}"));
         assert!(run.status() == expected && run.stdout().contains(" timed out"), "{more}: {}", run.stdout());
         let (status, stdout, _) = told(&check(&[run.store.path().join("latest").to_str().unwrap()], b""));
@@ -211,7 +209,6 @@ fn a_history_without_reads_is_not_silently_valid() {
         (status, &*stdout),
         (2, "counter: UNKNOWN\n  inconclusive: nothing was checked: no `read` succeeded\n")
     );
-    assert_eq!(judged(&["-", "-w", "counter", "--strict"], &history(&[("add", "1", "1")])).0, 1);
 }
 
 #[test]

@@ -44,15 +44,9 @@ pub(super) fn allow_for_skipped(checked: &mut Checked, history: &History, judge:
     checked.allow_for_skipped(history, Vocabulary { operations: &operations, has_keys: judge.has_keys() });
 }
 
-/// Changes a standalone checker's verdict from valid to unknown if the checker had nothing to check. A
-/// workload's verdict is not changed, so that it matches Maelstrom's.
-///
-/// `has_check` is false if the requested consistency models forbid no anomaly that the checker detects.
-pub(super) fn require_evidence(checked: &mut Checked, history: &History, judge: &Judge, has_check: bool) {
-    if checked.valid == Valid::True
-        && judge.is_named_checker()
-        && (!has_check || judge.silence(history).is_some())
-    {
+/// Changes a standalone checker's verdict from valid to unknown if the checker had nothing to check.
+pub(super) fn require_evidence(checked: &mut Checked, history: &History, judge: &Judge) {
+    if checked.valid == Valid::True && judge.is_named_checker() && judge.silence(history).is_some() {
         checked
             .unjudged
             .extend(checked.warnings.extract_if(.., |warning| warning.says_that_nothing_was_judged()));

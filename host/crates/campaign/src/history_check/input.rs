@@ -178,11 +178,6 @@ impl<'o> Input<'o> {
         }
     }
 
-    /// Whether strict checks apply, because the options request them or the stored run used them.
-    pub(super) fn is_strict(&self, judge: &Judge) -> bool {
-        self.options.strict || judge.is_strict()
-    }
-
     /// Whether the history comes from `host test` and is being checked with the run's own workload. If so,
     /// the check must reproduce the run's verdict.
     pub fn is_own_run(&self, judge: &Judge) -> bool {
@@ -200,8 +195,7 @@ impl<'o> Input<'o> {
     /// Returns the run's stored verdict, unless the new result in `checked` disagrees with it.
     pub fn stored_verdict(&self, judge: &Judge, checked: &Checked) -> Option<&StoredVerdict> {
         let stored = self.stored_results(judge).filter(|stored| stored.valid == checked.valid)?;
-        let has_new_doubt = self.options.strict
-            && checked.valid == Valid::True
+        let has_new_doubt = checked.valid == Valid::True
             && stored.verdict.doubt.is_none()
             && checker_doubt(&checked.warnings).is_some();
         (!has_new_doubt).then_some(&stored.verdict)
@@ -218,25 +212,16 @@ impl<'o> Input<'o> {
         if let Some(run) = &self.maelstrom {
             run.qualify(&mut checked, self.options.consistency_models.is_some());
         }
-        let is_strict = self.is_strict(judge);
-        let has_check = !judge.forbids_nothing() || is_strict && checked.has_strict_only_check();
-        if is_strict {
-            let operations = judge.operations();
-            // The strict check of the replies that a workload normally ignores needs a complete history. Run
-            // that check only if the options request it. If the original run was strict, its stored results
-            // already contain the findings.
-            let is_whole = !recorded.lacks.beginning
-                && !recorded.lacks.pairs
-                && recorded.history.requests().all(|op| operations.contains(&op.f));
-            judge.apply_strict_checks(
-                &mut checked,
-                (self.options.strict && is_whole).then_some(&recorded.history),
-            );
-        }
+        // The check of the replies that a workload normally ignores needs a complete history.
+        let operations = judge.operations();
+        let is_whole = !recorded.lacks.beginning
+            && !recorded.lacks.pairs
+            && recorded.history.requests().all(|op| operations.contains(&op.f));
+        judge.apply_strict_checks(&mut checked, is_whole.then_some(&recorded.history));
         if let Some(stored) = self.stored_results(judge) {
             stored.apply(&mut checked);
         }
-        doubts::require_evidence(&mut checked, &recorded.history, judge, has_check);
+        doubts::require_evidence(&mut checked, &recorded.history, judge);
         checked
     }
 }

@@ -35,7 +35,6 @@ pub struct Judge {
 /// here: each kind of operation must succeed at least once.
 struct Run {
     availability: Option<Availability>,
-    is_strict: bool,
     /// The node failures that the run recorded, such as crashes. The history alone does not show them.
     wrong: Vec<Finding>,
     /// The operations that the run left out because the server under test does not support them.
@@ -68,16 +67,9 @@ impl Judge {
         [&self.operations(), others].concat()
     }
 
-    /// Whether this judge is a standalone checker rather than a workload. A workload gives the same verdict
-    /// as Maelstrom.
+    /// Whether this judge is a standalone checker rather than a workload.
     pub(super) fn is_named_checker(&self) -> bool {
         matches!(self.kind, Kind::Checker(..))
-    }
-
-    /// Whether this judge is a standalone checker whose requested consistency models forbid no transaction
-    /// anomaly.
-    pub(super) fn forbids_nothing(&self) -> bool {
-        matches!(&self.kind, Kind::Checker(_, options) if options.txn.forbids_nothing())
     }
 
     /// Whether this judge also applies the original run's checks, such as availability.
@@ -135,11 +127,6 @@ impl Judge {
         matches!(&self.kind, Kind::Checker(checker, options) if checker.has_one_object() && !options.is_independent)
     }
 
-    /// Whether the original run used `--strict`.
-    pub(super) fn is_strict(&self) -> bool {
-        self.run.as_ref().is_some_and(|run| run.is_strict)
-    }
-
     /// Applies the strict checks to `checked`. If `replies` holds the history, also checks the replies that
     /// the workload normally ignores.
     pub(super) fn apply_strict_checks(&self, checked: &mut Checked, replies: Option<&History>) {
@@ -154,11 +141,18 @@ impl Judge {
                 let mut checked = workload.check(history);
                 if let Some(Run { wrong, .. }) = &self.run {
                     let (stats, availability) = self.success(history);
-                    let nodes = Valid::from(wrong.is_empty());
-                    checked.valid =
-                        Valid::worst([checked.valid, stats.total.valid, availability.valid, nodes]);
-                    let others = wrong.iter().chain(availability.violations()).chain(stats.violations());
-                    checked.violations.extend(others.cloned());
+                    let has_faults = history.outlines().any(|op| op.process == history::Process::Nemesis);
+                    let unlucky = workload::unlucky_operations(history, &stats, |_, _| has_faults);
+                    let failed = stats.violations().iter().filter(|_| unlucky.is_empty());
+                    checked
+                        .violations
+                        .extend(wrong.iter().chain(availability.violations()).chain(failed).cloned());
+                    checked.valid = Valid::worst([
+                        checked.valid,
+                        availability.valid,
+                        checked.violations.is_empty().into(),
+                    ]);
+                    checked.warnings.extend(unlucky);
                 }
                 checked
             }
@@ -313,7 +307,6 @@ impl Options {
             kind: self.begun(&flags.workload, options, loader)?,
             run: Some(Run {
                 availability: flags.availability,
-                is_strict: flags.strict.is_some(),
                 wrong: wrong.clone(),
                 left_out: left_out.clone(),
             }),
@@ -330,12 +323,7 @@ impl Options {
         Ok(Judge {
             name: run.workload.clone(),
             kind: self.begun(&run.workload, options, loader)?,
-            run: Some(Run {
-                availability: run.availability(),
-                is_strict: false,
-                wrong: Vec::new(),
-                left_out: Vec::new(),
-            }),
+            run: Some(Run { availability: run.availability(), wrong: Vec::new(), left_out: Vec::new() }),
         })
     }
 

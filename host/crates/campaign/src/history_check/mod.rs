@@ -28,8 +28,6 @@ pub struct Options {
     pub consistency_models: Option<String>,
     /// Whether each key is checked separately.
     pub independent: bool,
-    /// Whether to also report anomalies that the original Jepsen and Maelstrom checkers accept.
-    pub strict: bool,
     /// The checker-specific options.
     pub checker: CheckerOptions,
 }

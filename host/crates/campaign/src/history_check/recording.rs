@@ -52,9 +52,6 @@ fn describe(
     if let Some(models) = &input.options.consistency_models {
         settings.insert("consistency-models".to_owned(), models.as_str().into());
     }
-    if input.is_strict(judge) {
-        settings.insert("strict".to_owned(), true.into());
-    }
     let words = [HOST.as_str(), "check", &input.file.to_string_lossy()].map(str::to_owned);
     let words: Vec<String> =
         words.into_iter().chain(flags.iter().cloned()).map(|word| shell::quoted(&word)).collect();

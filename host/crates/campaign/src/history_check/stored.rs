@@ -28,14 +28,21 @@ impl StoredResults {
         })
     }
 
-    /// Corrects `checked`, which is based on the history alone, if the stored run was invalid or its verdict
-    /// was unknown.
+    /// Corrects `checked`, which is based on the history alone, with what the run knew. A wrong result is never
+    /// excused, even if an older release stored the run as valid.
     pub fn apply(&self, checked: &mut Checked) {
         let was_left_open = |finding: &Finding| {
             finding.kind == Anomaly::NothingJudged
                 || self.unjudged.iter().any(|open| open.kind == finding.kind)
         };
+        let mut findings = checked.violations.iter().chain(&checked.unjudged);
         match self.valid {
+            // A shell's run may have few successes.
+            Valid::True
+                if self.verdict.doubt.is_some() && findings.all(|it| it.kind.is_mere_unavailability()) =>
+            {
+                (checked.violations, checked.unjudged) = Default::default();
+            }
             Valid::False if checked.valid != Valid::False => checked.violations.clone_from(&self.violations),
             Valid::Unknown if !self.unjudged.is_empty() && checked.violations.iter().all(was_left_open) => {
                 (checked.violations, checked.summary) = Default::default();

@@ -6,7 +6,7 @@ use glomers_simulator::{Test, livelock};
 
 use crate::hunt_defaults::has_service_calls;
 use crate::trial::Outcome;
-use crate::verdict::{Verdict, is_limitation};
+use crate::verdict::{Verdict, has_unexplained_doubt, is_limitation};
 
 #[derive(Default)]
 pub(super) struct Evidence {
@@ -47,10 +47,6 @@ pub(super) struct Doubts {
 }
 
 impl Doubts {
-    /// If at least this fraction of a run's operations succeeded, faults do not explain why the run is
-    /// doubtful.
-    const MIN_AVAILABILITY: f64 = 0.9;
-
     fn add(&mut self, test: &Test, Outcome { run, results, .. }: &Outcome) {
         let not_started = || results.aborted.as_ref().map(|aborted| aborted.sentence());
         if let Some(reason) = livelock::why_unfinished(test, run).or_else(not_started) {
@@ -61,17 +57,12 @@ impl Doubts {
             return keep_lowest(&mut self.first_unfinished, test.seed, reason);
         }
         self.has_valid_run |= Verdict::of(results) == Verdict::Valid;
+        let doubt = results.doubt.clone().or_else(|| results.is_merely_undone().then(|| results.reason()));
         // Skip a run that continues another run, because its seed alone would not reproduce it.
-        let Some(doubt) = results.doubt.as_ref().filter(|_| test.variation.branches.is_empty()) else {
-            return;
-        };
+        let Some(doubt) = doubt.filter(|_| test.variation.branches.is_empty()) else { return };
         keep_lowest(&mut self.first, test.seed, doubt.clone());
-        let is_checked = !results.warnings.iter().any(|warning| warning.says_that_nothing_was_judged());
-        // A run with one main fault instead of rounds sends few requests. A single failover can then make
-        // most requests of one kind fail.
-        let is_sparse = test.variation.plot.is_some();
-        if is_checked && !is_sparse && results.availability.ok_fraction >= Self::MIN_AVAILABILITY {
-            keep_lowest(&mut self.first_unexplained, test.seed, doubt.clone());
+        if has_unexplained_doubt(test, results) {
+            keep_lowest(&mut self.first_unexplained, test.seed, doubt);
         }
     }
 

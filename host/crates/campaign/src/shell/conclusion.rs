@@ -26,7 +26,7 @@ use crate::trial::scenario::{self, Header, PluginName, Scenario};
 use crate::trial::spec::TestSpec;
 use crate::trial::spec::shell::quoted_path;
 use crate::trial::{Kept, Outcome, builds};
-use crate::verdict::RunResult;
+use crate::verdict::{RunResult, Verdict};
 use crate::{Campaign, Plan, Request, subject};
 
 /// A finished shell run with its verdict.
@@ -89,7 +89,7 @@ impl Session<'_, '_> {
         given_up.store(true, Relaxed);
         let RunResult { outcome, verdict } = result.context("the run was not saved")?;
         let problem = what_is_wrong(&outcome).filter(|_| verdict.is_failure()).map(|it| it.to_string());
-        header.expect = if verdict.is_pass() { Some("valid".to_owned()) } else { problem };
+        header.expect = if verdict <= Verdict::Unproven { Some("valid".to_owned()) } else { problem };
         let write = || -> Result<()> {
             builds::copy(&mut header.plugin, &mut header.test, file.parent().unwrap_or(file))?;
             Ok(File::create_new(file)?.write_all(&text(self.plan, header, entries)?)?)

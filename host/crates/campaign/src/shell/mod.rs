@@ -24,11 +24,11 @@ use anyhow::{Context, Result, bail, ensure};
 use glomers_runtime::guest::{Limits, Plugin};
 use glomers_simulator::live::{Live, MAX_TIME_NS};
 use glomers_simulator::nemesis::Fault;
+use glomers_simulator::prober_of;
 use glomers_simulator::random::Seed;
 use glomers_simulator::strategies::MessageLoops;
 use glomers_simulator::versions::Version;
 use glomers_simulator::workload::{self, Definition};
-use glomers_simulator::{Strict, prober_of};
 
 use self::command::swap_arguments;
 pub use self::command::verbs;
@@ -158,9 +158,6 @@ impl Shell {
             workload::none::NAME.clone_into(&mut spec.workload);
         }
         (spec.shell, spec.start_timers, spec.build) = (true, true, Vec::new());
-        // Enable strict checks by default. A shell run has so few operations that, with Maelstrom's checks,
-        // the order of the final reads would decide whether a lost value is reported.
-        spec.strict.get_or_insert(Strict::Answers);
         spec.protocol_violations.get_or_insert_default();
         let workload = loader.workload(&spec.workload, spec.setup().limits)?;
         let nodes = spec.test(workload.clone(), Seed(0))?.options.nodes;

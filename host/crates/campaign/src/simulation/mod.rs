@@ -90,12 +90,22 @@ impl Simulation {
     /// Adds the options that are set in `spec`. In these options, refer to workload components and swapped-in
     /// plugins by their paths.
     pub fn spec(self, spec: &TestSpec) -> Simulation {
-        Simulation { spec: self.spec.and_then(|base| base.overlay(spec)), ..self }
+        let add = |base: TestSpec| {
+            let mut all = base.overlay(spec)?;
+            if let (Some(earlier), Some(later)) = (&base.nemesis, &spec.nemesis) {
+                all.nemesis = Some(earlier.followed_by(later));
+            }
+            Ok(all)
+        };
+        Simulation { spec: self.spec.and_then(add), ..self }
     }
 
     /// Adds options of a [`TestSpec`], written as flags. Errors are reported when the simulation runs.
     pub fn flags(self, flags: &str) -> Simulation {
-        Simulation { spec: self.spec.and_then(|base| base.overlay(&flags.parse()?)), ..self }
+        match flags.parse() {
+            Ok(spec) => self.spec(&spec),
+            Err(error) => Simulation { spec: self.spec.and(Err(error)), ..self },
+        }
     }
 
     /// Sets the directory for failing runs. The default is `store`.
@@ -147,7 +157,9 @@ impl Simulation {
                 Err(SimulationError::Inconclusive([vec![reason], causes].concat().join("\n  ")))
             }
             (None, None) if runs == 0 => Err(SimulationError::Inconclusive("there were no runs".to_owned())),
-            (None, None) => Ok(()),
+            (None, None) => hunt.doubt.map_or(Ok(()), |(seed, doubt)| {
+                Err(SimulationError::Inconclusive(format!("seed {seed}: {doubt}")))
+            }),
         }
     }
 

@@ -150,7 +150,7 @@ impl ServerSource {
         }
         let Some(table) = toml_file::read::<File>(file)?.server else { return Ok(None) };
         let place = |key: &str| format!("{}, `{key}` of [server]", file.display());
-        let mut defaults: TestSpec = table.flags.parse().with_context(|| place("flags"))?;
+        let defaults: TestSpec = table.flags.parse().with_context(|| place("flags"))?;
         let none = FirstTable::default();
         let first = table.first.as_ref().unwrap_or(&none);
         for (key, args) in
@@ -165,9 +165,6 @@ impl ServerSource {
         if let Client::BuiltIn(client) = &table.client {
             client_arguments =
                 client.arguments().with_context(|| format!("{}, [server.client]", file.display()))?;
-            // Enable strict checks by default, because Maelstrom's checker would accept a missing key after
-            // an acknowledged write.
-            defaults = "--strict=answers".parse::<TestSpec>()?.overlay(&defaults)?;
         }
         Ok(Some(ServerSource { file: file.to_owned(), table, defaults, client_arguments }))
     }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use glomers_checker::checker::{Anomaly, Valid};
-use glomers_protocol::excerpt;
+use glomers_protocol::{ErrorCode, excerpt};
 use glomers_report::store;
 use glomers_simulator::Test;
 use glomers_simulator::liveness::awaits_late_values;
@@ -121,7 +121,8 @@ fn is_plausible(results: &Results) -> bool {
     let failures = || results.errors.by_f.values();
     let unanswered: usize = failures().map(|failures| failures.no_answer_count).sum();
     let has_only_expected_errors = failures().all(|failures| failures.error_count == failures.expected_count);
-    results.shows_some_sense() || has_only_expected_errors && unanswered <= MAX_UNANSWERED
+    !results.errors.have_any(&[ErrorCode::NOT_SUPPORTED])
+        && (results.shows_some_sense() || has_only_expected_errors && unanswered <= MAX_UNANSWERED)
 }
 
 /// The name and hash that identify a plugin.

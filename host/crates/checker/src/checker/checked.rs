@@ -13,14 +13,10 @@ use crate::history::Lacks;
 /// The [`Finding::which`] label of the warnings that [`partial_check`] creates.
 const PARTIAL_CHECK: &str = "partial-check";
 
-/// The [`Finding::which`] label of one warning: part of a requested consistency model is enforced only under
-/// `--strict`.
-pub(super) const NEEDS_STRICT: &str = "needs-strict";
-
 /// Creates a warning that a property was checked only partly or not at all. The system under test is not at fault, so
 /// this warning never becomes a violation.
 pub(super) fn partial_check(text: String) -> Finding {
-    Finding { which: Some(PARTIAL_CHECK.to_owned()), ..Finding::overall(Anomaly::NothingJudged, text) }
+    Finding { which: Some(PARTIAL_CHECK.to_owned()), ..Finding::nothing_judged(&text) }
 }
 
 /// A checker's verdict and findings, in a form that all workloads share. Only the `result` field is serialized.
@@ -178,8 +174,8 @@ impl Checked {
     }
 
     /// Calls `doubt` on each violation, and moves the violation to `unjudged` if `doubt` returns a reason. If every
-    /// violation is moved, the verdict becomes unknown. If `doubt` returns a reason for a warning, `--strict` does not
-    /// treat that warning as a violation.
+    /// violation is moved, the verdict becomes unknown. If `doubt` returns a reason for a warning, that warning never
+    /// becomes a violation.
     pub fn withdraw(&mut self, doubt: impl Fn(&Finding) -> Option<String>) {
         for warning in &mut self.warnings {
             warning.is_strict = warning.is_strict && doubt(warning).is_none();
@@ -198,24 +194,11 @@ impl Checked {
         }
     }
 
-    /// Whether part of a requested consistency model is enforced only under `--strict`.
-    #[doc(hidden)]
-    pub fn has_strict_only_check(&self) -> bool {
-        self.warnings.iter().any(|warning| warning.which.as_deref() == Some(NEEDS_STRICT))
-    }
-
-    /// Applies `--strict`: warnings marked [`Finding::is_strict`] become violations, which make the history invalid.
-    /// The `result` field is unchanged, so its `valid?` entry still holds Maelstrom's verdict.
+    /// Turns the warnings marked [`Finding::is_strict`] into violations, except for those which say that something was
+    /// not checked. The `result` field is unchanged, so its `valid?` entry still holds Maelstrom's verdict.
     pub fn hold_strictly(&mut self) {
-        self.warnings.retain(|warning| warning.which.as_deref() != Some(NEEDS_STRICT));
-        let is_partial = |warning: &Finding| warning.which.as_deref() == Some(PARTIAL_CHECK);
-        self.violations
-            .extend(self.warnings.extract_if(.., |warning| warning.is_strict && !is_partial(warning)));
-        // `--strict` requires the whole property to be checked, and a partial check leaves it unproven. Mark the
-        // warnings about partial checks as strict, but do not turn them into violations.
-        for warning in &mut self.warnings {
-            warning.is_strict |= is_partial(warning);
-        }
+        let is_wrong = |warning: &mut Finding| warning.is_strict && warning.kind != Anomaly::NothingJudged;
+        self.violations.extend(self.warnings.extract_if(.., is_wrong));
         if !self.violations.is_empty() {
             self.valid = Valid::False;
         }

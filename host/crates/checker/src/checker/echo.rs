@@ -1,5 +1,5 @@
 //! Checks that every echo reply contains the request's payload (spec 9.1). Like Maelstrom, this checker accepts
-//! requests with an unknown outcome, such as timeouts. Each such request produces a warning. `--strict` counts the
+//! requests with an unknown outcome, such as timeouts. Each such request produces a warning. The host counts the
 //! warning as a violation, unless a fault or the end of the history may explain the missing reply.
 
 use std::collections::BTreeSet;
@@ -67,7 +67,7 @@ pub fn check(history: &History) -> EchoResult {
                     violations.add(|| finding(""));
                 }
             }
-            // No fault can explain a malformed reply, so `--strict` always counts this warning as a violation.
+            // No fault can explain a malformed reply, so this warning always becomes a violation.
             Some(Op { exception: Some(_), .. }) => unanswered.add(|| finding("").strictly()),
             None if end_ns.saturating_sub(request.time_ns) < TIMEOUT_NS => {
                 excused.add(|| finding(" before the history ended"));

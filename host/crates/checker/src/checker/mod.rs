@@ -29,7 +29,7 @@
 //! | Checker | Difference |
 //! |---|---|
 //! | txn, kafka | A cycle may fit two anomaly classes if one of its edges has several dependency types. This crate reports the more severe class. Elle's search is incomplete, and may report only a weaker class, such as a `-realtime` variant, or only `X-cycle-exists`. |
-//! | all | Warnings report problems that the original checkers accept. `--strict` treats some warnings as violations: see [`Finding::is_strict`](verdict::Finding::is_strict). |
+//! | all | Warnings report problems that the original checkers accept. [`Checked::hold_strictly`] turns those about wrong results into violations. |
 //!
 //! The manual lists the main differences from the original checkers. These are the minor ones:
 //!

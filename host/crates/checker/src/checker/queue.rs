@@ -1,6 +1,6 @@
 //! Jepsen's `total-queue` checker: every enqueued message must be dequeued, and every dequeued message must have been
 //! enqueued. Messages may be dequeued in any order. The checker warns if a message is dequeued too often, before its
-//! enqueue began, or although all its enqueues failed. `--strict` counts these warnings as violations. Unlike in
+//! enqueue began, or although all its enqueues failed. The host counts these warnings as violations. Unlike in
 //! Jepsen, a message is lost only if a client found the queue empty after the message was acknowledged.
 
 use std::collections::BTreeMap;
@@ -170,7 +170,7 @@ impl QueueResult {
 }
 
 impl Message<'_> {
-    /// Warns about the first dequeue of this message that has no matching enqueue. `--strict` counts the warning as a
+    /// Warns about the first dequeue of this message that has no matching enqueue. The host counts the warning as a
     /// violation.
     fn unexplained_dequeue(&self, history: &History, message: &Value) -> Option<Finding> {
         let is_unexplained = |(nth, dequeue): &(usize, &&Op)| {

@@ -96,8 +96,7 @@ pub struct Finding {
     /// The number of similar findings that were omitted. It is nonzero only in the last finding of a truncated list.
     #[serde(skip_serializing_if = "is_zero")]
     pub others: usize,
-    /// Whether `--strict` treats this warning as a violation. Such a warning describes incorrect behaviour that the
-    /// original checker accepts.
+    /// Whether this warning keeps a history from passing, although the original checker accepts it.
     #[serde(rename = "strict", skip_serializing_if = "std::ops::Not::not")]
     pub is_strict: bool,
 }
@@ -225,7 +224,7 @@ impl Finding {
     }
 
     /// Creates a warning that the history proves nothing, with `text` as the reason. The warning has
-    /// [`Finding::is_strict`] set, because `--strict` does not accept a history that proves nothing.
+    /// [`Finding::is_strict`] set, because such a history does not pass.
     pub fn nothing_judged(text: &str) -> Finding {
         Finding::overall(Anomaly::NothingJudged, text.to_owned()).strictly()
     }
@@ -250,7 +249,7 @@ impl Finding {
         ends.max_by_key(|end| end.index)
     }
 
-    /// Marks this finding as a warning that `--strict` treats as a violation.
+    /// Marks this finding as a wrong result that the original checker accepts.
     pub fn strictly(self) -> Finding {
         Finding { is_strict: true, ..self }
     }

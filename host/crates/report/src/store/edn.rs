@@ -8,6 +8,7 @@ use std::io::{self, BufWriter, Write};
 use std::ops::Range;
 use std::path::Path;
 
+use glomers_checker::checker::Valid;
 use glomers_checker::history::{History, Op, Process, Value, is_transaction};
 
 /// The file with the verdict and the checkers' results, in EDN.
@@ -39,13 +40,18 @@ pub fn write_results(folder: &Path, json: &str) -> io::Result<()> {
     let all = Value::from_json(json).or_else(|_| parsable_fields(json))?;
     let part = |key: &str| Some((key.into(), all.get(key)?.clone()));
     // Some of our checks do not exist in Maelstrom. Include the result of such a check only if it did not
-    // pass, because the result then explains the overall verdict.
+    // pass, because the result then explains the verdict.
     let is_own_failure = |(key, part): &&(Value, Value)| {
         !PARTS.contains(&key.as_str().unwrap_or_default())
             && part.get("valid?").is_some_and(|it| it.as_bool() != Some(true))
     };
     let own = all.as_map().unwrap_or_default().iter().filter(is_own_failure).cloned();
-    let results = Value::Map(PARTS.into_iter().filter_map(part).chain(own).chain(part("valid?")).collect());
+    let parts = Vec::from_iter(PARTS.into_iter().filter_map(part).chain(own));
+    // As in Maelstrom, the verdict is the worst of the parts. The workload's part has its original checker's verdict.
+    let verdicts = parts.iter().filter_map(|(_, part)| part.get("valid?").cloned());
+    let unparsed = all.get("valid?").filter(|_| all.get("workload").is_none()).cloned();
+    let worst = verdicts.chain(unparsed).max_by_key(|it| it.as_bool().map_or(Valid::Unknown, Valid::from));
+    let results = Value::Map(parts.into_iter().chain(worst.map(|it| ("valid?".into(), it))).collect());
     let mut text = String::new();
     write_pretty(&mut text, &with_keywords(&results, false), 0);
     fs::write(folder.join(RESULTS), text + "\n")

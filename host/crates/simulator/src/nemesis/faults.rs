@@ -51,6 +51,19 @@ impl Faults {
         self.with(self.faults.iter().chain(&others.faults).copied().collect())
     }
 
+    /// The meaning of two `--nemesis` flags: the union of both sets, unless the later one is `none`.
+    pub fn followed_by(&self, later: &Faults) -> Faults {
+        if later.is_cleared {
+            return later.clone();
+        }
+        Faults {
+            successor: later.successor.clone().or_else(|| self.successor.clone()),
+            upgrade: later.upgrade.clone().or_else(|| self.upgrade.clone()),
+            has_rollback: self.has_rollback || later.has_rollback,
+            ..self.and(later)
+        }
+    }
+
     /// Returns the faults of `others`, with the swap and upgrade settings of `self`.
     fn with(&self, others: Faults) -> Faults {
         Faults { faults: others.faults, released: others.released, is_cleared: false, ..self.clone() }
@@ -117,9 +130,6 @@ impl FromStr for Faults {
             } else {
                 named.push(name.parse::<Fault>()?);
             }
-        }
-        if versions.has_rollback && versions.upgrade.is_none() {
-            return Err(format!("`{ROLLBACK}` undoes an upgrade; add {UPGRADE}FILE"));
         }
         Ok(versions.and(&named.into_iter().collect()))
     }

@@ -12,12 +12,9 @@ use super::{
 };
 use crate::liveness::{self, LivenessResult, timed_out_final_reads};
 use crate::workload::monitor::Watched;
+use crate::workload::unlucky::{MIN_TRIES, RECOVERY_NS, unlucky_operations};
 use crate::workload::{self, Errors, Workload};
 use crate::{Run, Test};
-
-/// If the run has another violation, an operation that never succeeded is reported only if the load tried it
-/// this often.
-pub(super) const MIN_TRIES: usize = 30;
 
 /// The verdict and the findings of a run, without their causes.
 pub(super) fn check(test: &Test, workload: &dyn Workload, run: &Run) -> Results {
@@ -25,13 +22,18 @@ pub(super) fn check(test: &Test, workload: &dyn Workload, run: &Run) -> Results 
     let mut results = Results::of_checkers(test, workload, run, &rules, &left_out);
     let (rejected, malformed): (Vec<_>, Vec<_>) =
         results.exceptions.findings(run).into_iter().partition(|_| rules.forbid_malformed_replies());
-    results.nodes.valid = Valid::worst([results.nodes.valid, Valid::from(rejected.is_empty())]);
     let outages = results.excuse_outages(test, run);
     let no_swap = swaps::none_succeeded(test, run);
-    results.valid = results.worst_part().max(if no_swap.is_some() { Valid::Unknown } else { Valid::True });
+    let unlucky = results.unlucky_operations(run);
+    results.valid = Valid::worst([
+        results.worst_part(),
+        if unlucky.is_empty() { results.stats.total.valid } else { Valid::True },
+        if no_swap.is_some() { Valid::Unknown } else { Valid::True },
+        Valid::from(rejected.is_empty()),
+    ]);
     results.violations = results.collect_violations(run, rejected);
     results.warnings = results.collect_warnings(test, run, malformed);
-    results.add_failed_operations(&run.history, &left_out);
+    results.add_failed_operations(&run.history, &left_out, unlucky);
     if results.valid == Valid::True {
         let mut required = results.stats.clone();
         required.by_f.retain(|f, _| !left_out.contains(&f.as_str()));
@@ -101,16 +103,21 @@ impl Results {
         outages
     }
 
+    /// The kinds of operation that never succeeded by chance. There are none if a node failed its probe.
+    fn unlucky_operations(&self, run: &Run) -> Vec<Finding> {
+        if self.stats.total.valid != Valid::False || run.observed().stalls.iter().any(|it| it.is_doubt) {
+            return Vec::new();
+        }
+        unlucky_operations(&run.history, &self.stats, |begin, end| {
+            doubt::is_disturbed(run, begin.time_ns.saturating_sub(RECOVERY_NS), end.time_ns)
+        })
+    }
+
+    /// The worst verdict of the checkers other than `stats`.
     fn worst_part(&self) -> Valid {
         let recovered = self.liveness.as_ref().map_or(Valid::True, |liveness| liveness.valid);
         let inside = Valid::worst([self.assertions.valid, self.invariants.valid, recovered]);
-        Valid::worst([
-            self.stats.total.valid,
-            self.availability.valid,
-            self.nodes.valid,
-            self.workload.valid,
-            inside,
-        ])
+        Valid::worst([self.availability.valid, self.nodes.valid, self.workload.valid, inside])
     }
 
     /// The violations of all checkers, with likely causes before their effects. `rejected` are the malformed
@@ -148,15 +155,17 @@ impl Results {
         warnings
     }
 
-    /// Adds the operations that never succeeded to the violations, and collects the nodes' error replies.
-    fn add_failed_operations(&mut self, history: &History, left_out: &[&str]) {
+    /// Adds the operations that never succeeded to the violations, unless they are `unlucky`. Also collects the
+    /// nodes' error replies.
+    fn add_failed_operations(&mut self, history: &History, left_out: &[&str], unlucky: Vec<Finding>) {
         self.errors = Errors::of(history, self.valid, &self.nodes.reasons());
+        let is_failed = self.stats.total.valid == Valid::False && unlucky.is_empty();
+        self.warnings.splice(..0, unlucky.into_iter().filter(|_| self.valid == Valid::True));
         let Results { stats, violations, errors, .. } = self;
         let incidental = if violations.is_empty() { Vec::new() } else { rarely_tried(history, stats) };
         let is_incidental = |f: &str| incidental.iter().any(|name| name == f);
-        let is_relevant = |finding: &&Finding| {
-            stats.total.valid == Valid::False && !finding.which.as_deref().is_some_and(is_incidental)
-        };
+        let is_relevant =
+            |finding: &&Finding| is_failed && !finding.which.as_deref().is_some_and(is_incidental);
         violations.extend(stats.violations().iter().filter(is_relevant).cloned());
         let only_expected: Vec<&String> =
             incidental.iter().filter(|f| errors.unexpected(f, &stats.by_f[*f]) == 0).collect();
@@ -203,11 +212,9 @@ fn check_workload(test: &Test, workload: &dyn Workload, run: &Run) -> Checked {
         });
     }
     server::qualify(&mut checked, test, run);
-    if test.strict.is_some() {
-        let checks_replies = is_complete && test.checks_ignored_replies();
-        let check = || if checks_replies { workload.check_ignored_replies(history) } else { Vec::new() };
-        workload::apply_strict_checks(&mut checked, check);
-    }
+    let checks_replies = is_complete && test.variation.model.uses_all_evidence();
+    let check = || if checks_replies { workload.check_ignored_replies(history) } else { Vec::new() };
+    workload::apply_strict_checks(&mut checked, check);
     if run.observed().is_recovery_skipped && run.observed().repetition.is_none() {
         let reason = "the run did not wait for late values, because it has another violation";
         checked.withdraw(|finding| liveness::may_be_late(finding.kind).then(|| reason.to_owned()));

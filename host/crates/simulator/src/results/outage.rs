@@ -6,13 +6,10 @@ use glomers_checker::checker::verdict::{Explain, Finding};
 use glomers_checker::history::Outline;
 use glomers_protocol::ErrorCode;
 
-use super::checks::MIN_TRIES;
 use crate::Run;
 use crate::nemesis::{Span, describe_named};
 use crate::workload::errors::{error_code, is_expected};
-
-/// The time after a fault in which a cluster may still be electing a leader or reading its disks.
-const RECOVERY_NS: u64 = 2_000_000_000;
+use crate::workload::unlucky::{MIN_TRIES, RECOVERY_NS};
 
 /// Turns the violations of `stats` into inconclusive findings. Returns none unless faults explain all of
 /// them.
@@ -51,7 +48,7 @@ fn explaining_fault<'r>(run: &'r Run, f: Option<&str>) -> Option<&'r Span> {
 }
 
 /// Whether a fault can keep a correct node from completing an operation. A partition does not count, because
-/// Maelstrom has that fault too, and its verdict applies.
+/// it leaves a majority, so a long run must have successes.
 fn can_prevent(fault: &Span, begin: Outline<'_>, end: Outline<'_>) -> bool {
     describe_named(&fault.family).is_some_and(|row| !matches!(row.family, "partition" | "duplicate" | "skew"))
         && !fault.hits_nobody()

@@ -45,9 +45,11 @@ impl<'r> Rules<'r> {
         is_forbidden || self.is_strict && offence.kind.is_invalid_if_strict()
     }
 
-    /// Whether a reply that does not fit its schema makes the run invalid.
+    /// Whether a reply that does not fit its schema makes the run invalid. A server's replies are written by
+    /// its client, which may be at fault instead.
     pub fn forbid_malformed_replies(&self) -> bool {
         self.mode == ProtocolViolations::Fail
+            || self.run.aborted.is_none() && self.run.observed().server.is_none()
     }
 
     /// Why a valid run says little about Maelstrom's verdict, to follow "no anomalies found, but".

@@ -5,9 +5,8 @@ use glomers_checker::checker::{Anomaly, Valid};
 use glomers_protocol::{ErrorCode, json, quote};
 
 use super::Results;
-use super::checks::MIN_TRIES;
 use crate::outcome::OutsideRequest;
-use crate::workload::{RPC_TIMEOUT_NS, none, typed};
+use crate::workload::{MIN_TRIES, RPC_TIMEOUT_NS, none, typed};
 use crate::{Run, Test};
 
 /// Describes the first `reset`, or else the first request outside the workload that may have changed a node's state.

@@ -18,7 +18,7 @@ pub enum Verdict {
     Expected,
     /// The run is valid, and meets its targets.
     Valid,
-    /// The run shows no anomaly, but too little happened to prove much. Maelstrom passes such a run.
+    /// The run shows no anomaly, but too little happened to prove much.
     Unproven,
     /// The run could not be checked.
     Unknown,
@@ -76,7 +76,7 @@ impl Verdict {
             (None, verdict) => verdict,
         };
         match verdict {
-            _ if !verdict.is_pass() => verdict,
+            _ if verdict > Verdict::Unproven => verdict,
             _ if conditions.is_cut_short => Verdict::Unknown,
             _ if conditions.misses_target => Verdict::Missed,
             _ => verdict,
@@ -85,7 +85,7 @@ impl Verdict {
 
     /// Whether the run passes.
     pub fn is_pass(self) -> bool {
-        self <= Verdict::Unproven
+        self <= Verdict::Valid
     }
 
     /// Whether the code under test is at fault. A verdict that is neither a pass nor a failure is
@@ -165,7 +165,7 @@ impl StoredVerdict {
         let verdict = verdict.unwrap_or_else(|| {
             match Verdict::of_check(valid.as_bool().map_or(Valid::Unknown, Valid::from), doubt.is_some()) {
                 _ if aborted.is_some() => Verdict::NotRun,
-                verdict if verdict.is_pass() && missed.is_some() => Verdict::Missed,
+                verdict if verdict <= Verdict::Unproven && missed.is_some() => Verdict::Missed,
                 verdict => verdict,
             }
         });

@@ -35,6 +35,7 @@ mod txn_list_append;
 mod txn_rw_register;
 pub mod typed;
 mod unique_ids;
+pub(crate) mod unlucky;
 
 use glomers_checker::checker::availability::{self, Availability, AvailabilityResult};
 use glomers_checker::checker::stats::{self, StatsResult};
@@ -56,6 +57,7 @@ pub use reply::{Malformed, Schema, Type, said, told_error};
 #[doc(hidden)]
 pub use strict::apply_strict_checks;
 pub use topology::Topology;
+pub use unlucky::{MIN_TRIES, unlucky_operations};
 
 // Re-exported for compatibility with the first release.
 #[doc(hidden)]
@@ -183,7 +185,7 @@ pub trait Workload {
     /// Checks the history, and returns the workload's verdict.
     fn check(&self, history: &History) -> Checked;
 
-    /// Checks the replies that [`check`](Workload::check) ignores. It is called only in strict mode, after
+    /// Checks the replies that [`check`](Workload::check) ignores. It is called only after
     /// `check` has found no violation. Returns warnings, of which those marked strict become violations.
     #[doc(hidden)]
     fn check_ignored_replies(&self, history: &History) -> Vec<Finding> {

@@ -1,10 +1,10 @@
-//! Turns a workload's result into a strict one, for a run and for `host check` alike. The manual's
+//! Adds the checks that Maelstrom lacks to a workload's result, for a run and for `host check` alike. The manual's
 //! `extra-checks.md` lists the replies that Maelstrom's checkers ignore, and which of them are checked here.
 
 use std::collections::BTreeSet;
 
-use glomers_checker::checker::Checked;
 use glomers_checker::checker::verdict::Finding;
+use glomers_checker::checker::{Anomaly, Checked, Valid};
 use glomers_checker::history::{History, Kind, Op};
 use glomers_protocol::ErrorCode;
 
@@ -13,6 +13,13 @@ use super::errors::error_code;
 /// Promotes strict warnings to violations. If there is still none apart from unavailability, it also runs
 /// `check_ignored_replies` and promotes its strict findings.
 pub fn apply_strict_checks(checked: &mut Checked, check_ignored_replies: impl FnOnce() -> Vec<Finding>) {
+    if !checked.violations.is_empty()
+        && checked.violations.iter().all(|it| it.kind == Anomaly::EmptyTransactionGraph)
+    {
+        // Maelstrom fails a run that is too short for one operation to depend on another.
+        checked.warnings.extend(checked.violations.drain(..).map(|it| Finding::nothing_judged(&it.text)));
+        (checked.summary, checked.valid) = (None, Valid::of(&[], &checked.unjudged));
+    }
     let count = checked.violations.len();
     checked.hold_strictly();
     if checked.violations.iter().all(|finding| finding.kind.is_mere_unavailability()) {
@@ -22,7 +29,7 @@ pub fn apply_strict_checks(checked: &mut Checked, check_ignored_replies: impl Fn
     // Annotate only the first finding of each kind, because that is the one that reports print.
     let mut kinds = BTreeSet::new();
     for finding in checked.violations[count..].iter_mut().filter(|finding| kinds.insert(finding.kind)) {
-        finding.details.push("Maelstrom accepts this; only a strict check rejects it".to_owned());
+        finding.details.push("Maelstrom's checker misses this".to_owned());
     }
 }
 

@@ -132,6 +132,10 @@ impl TestSpec {
         );
         ensure!(self.node_count.is_none_or(|count| count <= 10_000), "--node-count must be at most 10000");
         ensure!(self.max_skew.is_none_or(|skew| skew.as_secs() <= 86_400), "--max-skew must be at most 24h");
+        ensure!(
+            self.nemesis.as_ref().is_none_or(|faults| !faults.has_rollback() || faults.upgrade().is_some()),
+            "--nemesis: `rollback` undoes an upgrade; add upgrade=FILE"
+        );
         ensure!(self.workload_flags.lin_kv.values > 0, "--values must be at least 1");
         Ok(())
     }

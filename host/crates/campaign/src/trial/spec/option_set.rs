@@ -19,6 +19,9 @@ use super::shell::{self, SpecError};
 pub trait Options: Args + Clone + Serialize + DeserializeOwned + 'static {
     /// Returns this type's schema, which implementations create once with [`Schema::default`] and cache.
     fn schema() -> &'static Schema<Self>;
+
+    /// Merges the occurrences of the flags that can be repeated but have one value.
+    fn combine_repeated(&mut self, _matches: &ArgMatches) {}
 }
 
 /// The flags and default values of a struct of options.
@@ -73,6 +76,11 @@ impl<T: Options> OptionSet<T> {
     /// Whether the option with this flag name (without dashes) is set.
     pub fn is_set(&self, name: &str) -> bool {
         self.to_map().contains_key(name)
+    }
+
+    /// Returns these options without those that have these flag names.
+    pub fn without(&self, names: &[&str]) -> Result<Self, SpecError> {
+        Self::from_map(self.to_map().into_iter().filter(|(name, _)| !names.contains(&&**name)).collect())
     }
 
     /// Makes an option count as set even if it has its default value.
@@ -200,7 +208,9 @@ impl<T: Options> FromArgMatches for OptionSet<T> {
             |flag: &&Arg| matches.value_source(flag.get_id().as_str()) == Some(ValueSource::CommandLine);
         let passed = T::schema().command.get_arguments().filter(is_passed);
         self.explicit.extend(passed.map(|flag| long(flag).to_owned()));
-        self.values.update_from_arg_matches(matches)
+        self.values.update_from_arg_matches(matches)?;
+        self.values.combine_repeated(matches);
+        Ok(())
     }
 }
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use bytesize::ByteSize;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
-use clap::{Args, ValueEnum};
+use clap::{ArgAction, ArgMatches, Args, ValueEnum};
 use glomers_checker::checker::availability::Availability;
 use glomers_programs::ProcessModel;
 use glomers_simulator::nemesis::{Fault, Faults};
@@ -219,7 +219,7 @@ pub struct TestOptions {
     pub max_value: ByteSize,
 
     /// Faults to inject, such as `partition,kill,pause`.
-    #[arg(long, value_name = "F,F", long_help = faults(), help_heading = "Faults")]
+    #[arg(long, value_name = "F,F", action = ArgAction::Append, long_help = faults(), help_heading = "Faults")]
     #[serde(with = "notation")]
     pub nemesis: Option<Faults>,
 
@@ -350,16 +350,11 @@ pub struct TestOptions {
     #[serde(with = "notation")]
     pub availability: Option<Availability>,
 
-    /// Treat suspicious behaviour as a violation, not a warning.
+    /// Fail on any output that makes Maelstrom stop reading from a node.
     ///
-    /// `--strict=answers` rejects results that no correct system returns: a value that no client wrote, a
-    /// missing value after an acknowledged write, a counter without a final read, an element that is in only
-    /// some of the final reads, an error that contradicts what happened, or an echo that timed out without a
-    /// fault.
-    ///
-    /// `--strict` or `--strict=all` also rejects output that makes Maelstrom stop reading from a node: a line
-    /// that is not a message, a wrong `src`, or a message to an unknown destination, to a node that has not
-    /// started, or to a client that has gone.
+    /// That is a line that is not a message, a wrong `src`, or a message to an unknown destination, to a node
+    /// that has not started, or to a client that has gone. `--strict=answers` is the default: it fails only
+    /// wrong results.
     #[arg(long, value_parser = strict(), value_name = "WHAT", num_args = 0..=1, require_equals = true, default_missing_value = "all",
         help_heading = "Verdict")]
     pub strict: Option<Strict>,
@@ -367,7 +362,7 @@ pub struct TestOptions {
     /// Whether output that Maelstrom would reject makes a run invalid.
     ///
     /// Maelstrom stops reading from a node after a line that is not a message, or that has an unknown `src`
-    /// or `dest`. It discards a reply with wrong fields or a wrong `in_reply_to`. The default is `auto`. When
+    /// or `dest`. It discards a reply with a wrong `in_reply_to`. The default is `auto`. When
     /// replaying a schedule that does not record this flag, the default is `warn`. `host challenges` and
     /// `host dev` use `fail`.
     #[arg(long, value_name = "WHAT", help_heading = "Verdict")]
@@ -452,6 +447,11 @@ impl Options for TestOptions {
     fn schema() -> &'static Schema<Self> {
         static SCHEMA: LazyLock<Schema<TestOptions>> = LazyLock::new(Schema::default);
         &SCHEMA
+    }
+
+    fn combine_repeated(&mut self, matches: &ArgMatches) {
+        let lists = matches.get_many::<Faults>("nemesis").into_iter().flatten().cloned();
+        self.nemesis = lists.reduce(|all, later| all.followed_by(&later)).or(self.nemesis.take());
     }
 }
 
@@ -557,7 +557,7 @@ fn slow_timers(text: &str) -> Result<(String, u32), String> {
 fn faults() -> String {
     let known = Fault::names().join(", ");
     format!(
-        "Faults to inject, as a comma-separated list.\n\nThe faults are: {known}. `none` removes the faults of a project's test.\n\n\
+        "Faults to inject, as a comma-separated list. Can be repeated.\n\nThe faults are: {known}. `none` removes the faults of a project's test.\n\n\
          `service` makes calls to lin-kv and the other services fail, as they can on NATS. `restore` restarts nodes on \
          older copies of their disks. `give-up` makes clients stop waiting for replies early.\n\n\
          `swap=FILE` hot swaps the plugin for FILE and back, on one node or on all.\n\n\

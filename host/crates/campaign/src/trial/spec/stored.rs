@@ -3,6 +3,8 @@
 //! By default, Kafka clients start reading a new key at offset 0. Older releases started at the committed
 //! offset, and their schedules have no `--kafka-start` flag. A schedule without that flag therefore gets the
 //! old default, and new schedules always record the flag.
+//!
+//! Repeated `--nemesis` flags combine on a command line. In a schedule the last one counts, as it always has.
 
 use super::{SpecError, TestSpec, shell};
 use crate::targets::Target;
@@ -14,7 +16,16 @@ const KAFKA_START: &str = "kafka-start";
 pub(in crate::trial) fn flags_as_read(flags: &str) -> String {
     // Search the words instead of parsing a `TestSpec`, because a scenario may also contain flags that only
     // the CLI can parse.
-    let words = shlex::split(flags).unwrap_or_default();
+    let mut words = shlex::split(flags).unwrap_or_default();
+    let own = words.iter().enumerate().take_while(|(_, word)| *word != "--");
+    let lists = own.filter(|(_, word)| word.split('=').next() == Some("--nemesis"));
+    let flags = match lists.skip(1).last() {
+        Some((last, _)) => {
+            words.insert(last, "--nemesis=none".to_owned());
+            Vec::from_iter(words.iter().map(|word| shell::quoted(word))).join(" ")
+        }
+        None => flags.to_owned(),
+    };
     let is_kafka =
         |(at, word): (usize, &String)| match word.strip_prefix("--workload").or(word.strip_prefix("-w")) {
             Some("") => words.get(at + 1).is_some_and(|name| name == "kafka"),
@@ -25,7 +36,7 @@ pub(in crate::trial) fn flags_as_read(flags: &str) -> String {
     // overrides it.
     match words.iter().enumerate().any(is_kafka) {
         true => format!("--{KAFKA_START} committed {flags}"),
-        false => flags.to_owned(),
+        false => flags,
     }
 }
 
@@ -71,5 +82,19 @@ mod tests {
             assert_eq!(start(&flags_to_write(&flags_as_read(flags))), KafkaStart::Committed, "{flags}");
         }
         assert_eq!(flags_to_write("-w echo --plugin kafka"), "-w echo --plugin kafka");
+    }
+
+    #[test]
+    fn repeated_faults_combine_except_in_a_schedule() {
+        let faults = |flags: &str| flags.parse::<TestSpec>().unwrap().nemesis.as_ref().unwrap().to_string();
+        for (flags, combined, last) in [
+            ("--nemesis kill --rate 5 --nemesis=partition", "partition,kill", "partition"),
+            ("--nemesis 'swap=a b' --nemesis pause --nemesis kill", "kill,pause,swap=a b", "kill"),
+            ("--nemesis upgrade=a --nemesis rollback", "upgrade=a,rollback", "rollback"),
+            ("--nemesis kill --nemesis none", "none", "none"),
+            ("--nemesis kill --nemesis none --nemesis loss", "loss", "loss"),
+        ] {
+            assert_eq!([faults(flags), faults(&flags_as_read(flags))], [combined, last]);
+        }
     }
 }

@@ -194,7 +194,7 @@ pub(super) fn blindness(transactions: &Transactions) -> Option<Finding> {
     let text = format!(
         "every read was empty, including {missed} after a write of the same key, so nothing was checked"
     );
-    (missed > 0).then(|| partial_check(text).strictly())
+    (missed > 0).then(|| partial_check(text))
 }
 
 /// Builds an `internal` case, for a read that contradicts its own transaction. `expected` is the correct value in

@@ -5,16 +5,13 @@ use super::causality::{self, OverBudget, Sessions};
 use super::transaction::{Shape, Transactions};
 use super::{Anomalies, Options, visibility};
 use crate::checker::Anomaly;
-use crate::checker::checked::{NEEDS_STRICT, partial_check};
+use crate::checker::checked::partial_check;
 use crate::checker::cycles::model::Model;
 use crate::checker::verdict::Finding;
 use crate::history::History;
 
-/// The step limit of the causal check when the requested models rely on that check.
+/// The step limit of the causal check.
 const MAX_STEPS: usize = 2_000_000_000;
-
-/// The step limit of the causal check when it only supplements Elle's cycle search.
-const MAX_SUPPLEMENTARY_STEPS: usize = 20_000_000;
 
 /// The models that are only partly checked. Each forbids an anomaly that neither Elle nor this crate detects.
 const CHECKED_IN_PART: &[Model] = {
@@ -99,16 +96,12 @@ fn check_causality(transactions: &Transactions, options: &Options) -> Option<Fin
         Sessions::Ignored => Anomaly::GSingleItem,
         Sessions::Ordered => Anomaly::GSingleItemProcess,
     });
-    if is_supplementary {
-        // Run the check only for registers. Lists reveal their version order, so Elle's cycle search already finds
-        // their causal violations.
-        let has_registers = transactions.shape == Shape::Register;
-        return has_registers
-            .then(|| causality::check(transactions, sessions, MAX_SUPPLEMENTARY_STEPS))?
-            .ok()?;
+    // Lists reveal their version order, so Elle's cycle search already finds their causal violations.
+    if is_supplementary && transactions.shape != Shape::Register {
+        return None;
     }
     match causality::check(transactions, sessions, MAX_STEPS) {
-        Ok(None) if sessions == Sessions::Ignored && options.consistency_models.contains(&Model::CausalCerone) => {
+        Ok(None) if !is_supplementary && sessions == Sessions::Ignored && options.consistency_models.contains(&Model::CausalCerone) => {
             session_doubt(transactions)
         }
         Ok(violation) => violation,
@@ -133,15 +126,9 @@ fn session_doubt(transactions: &Transactions) -> Option<Finding> {
 /// Warns about requested models that are not fully checked: those in `CHECKED_IN_PART` and those in `uncovered`.
 fn coverage(options: &Options, has_strict_check: bool, uncovered: &[Model]) -> Vec<Finding> {
     let mut warnings = Vec::new();
-    if options.forbids_nothing() {
-        if !has_strict_check {
-            let text = "the requested consistency models forbid no anomaly that this checker detects, so \
-                        nothing was checked";
-            return vec![partial_check(text.to_owned()).strictly()];
-        }
-        let text = "the requested consistency models forbid no anomaly in Elle, so nothing was checked for the \
-                    verdict; pass --strict to check them";
-        warnings.push(Finding { which: Some(NEEDS_STRICT.to_owned()), ..Finding::nothing_judged(text) });
+    if options.forbids_nothing() && !has_strict_check {
+        let text = "the requested consistency models forbid no anomaly that this checker detects, so nothing was checked";
+        return vec![partial_check(text.to_owned())];
     }
     let models = &options.consistency_models;
     let complete =

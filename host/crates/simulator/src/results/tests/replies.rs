@@ -1,28 +1,26 @@
-//! Tests that a strict verdict rejects the wrong replies that Maelstrom's checkers ignore.
+//! Tests that a verdict rejects the wrong replies that Maelstrom's checkers ignore.
 
 use serde_json::Value;
 
 use super::*;
-use crate::Strict;
 
-/// Asserts that only a strict verdict rejects `wrong`, and that it accepts `correct`. Returns the
+/// Asserts that a verdict rejects `wrong`, and that it accepts `correct`. Returns the
 /// explanation.
 #[track_caller]
 fn assert_strict(workload: &str, kind: Anomaly, wrong: Handler, correct: Handler) -> String {
     let mut plain = Test { rate: 200.0, ..test_of(workload, 1, 5) };
     plain.options.concurrency = 2;
     (plain.options.flags.txn.key_count, plain.options.flags.txn.max_writes_per_key) = (2, 1_000);
-    let strict = Test { strict: Some(Strict::Answers), ..plain.clone() };
-    let mut stored = strict.clone();
+    let mut stored = plain.clone();
     stored.variation.model = RunModel::First;
-    for (test, handler) in [(&plain, wrong), (&stored, wrong), (&strict, correct)] {
+    for (test, handler) in [(&stored, wrong), (&plain, correct)] {
         let results = ring::run(test, handler).1;
         assert_eq!(results.valid, Valid::True, "{}", results.reason());
     }
-    let results = ring::run(&strict, wrong).1;
+    let results = ring::run(&plain, wrong).1;
     assert_eq!(results.gravest().map(|finding| finding.kind), Some(kind), "{}", results.reason());
     let explanation = results.explanation().concat();
-    assert!(explanation.contains("Maelstrom accepts this"), "{explanation}");
+    assert!(explanation.contains("Maelstrom's checker misses this"), "{explanation}");
     explanation
 }
 

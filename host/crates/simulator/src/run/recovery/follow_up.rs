@@ -50,8 +50,7 @@ impl Loop<'_> {
     /// Whether timeouts can fail the run, and a dropped call may be their cause.
     fn may_need_cause(&self) -> bool {
         let is_partition = |fault: &FaultAction| matches!(fault, FaultAction::StartPartition(..));
-        (self.test.availability.is_some() || self.test.strict.is_some())
-            && !self.world.observed.waiting.is_empty()
+        !self.world.observed.waiting.is_empty()
             && !self.world.journal.reasons().is_empty()
             && self.incidents.faults.all().iter().all(|fault| is_partition(&fault.action))
     }

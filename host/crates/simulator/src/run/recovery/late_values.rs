@@ -7,7 +7,6 @@
 
 use std::mem;
 
-use glomers_checker::checker::verdict::Finding;
 use glomers_checker::checker::{Checked, Valid};
 use glomers_checker::history::{Contacts, History, Kind, Op, Process, Records};
 
@@ -51,7 +50,7 @@ impl Loop<'_> {
         let history = self.history_with_final_reads_from(first_final);
         let reads =
             if check.data.resumes_final_phase() { None } else { Some(self.final_reads(check, &history)?) };
-        if !has_late_finding(&self.check_reads(&history), self.test.strict.is_some()) {
+        if !has_late_finding(&self.check_reads(&history)) {
             return None;
         }
         self.begin_stage("awaiting late values");
@@ -75,9 +74,7 @@ impl Loop<'_> {
                 return Some(repetition);
             }
             let checked = self.check_reads(&self.history_with_final_reads_from(start));
-            // Strict warnings count here. Otherwise a set would pass whenever the last node to reply happens
-            // to have the element.
-            if is_answered && checked.valid != Valid::Unknown && !has_late_finding(&checked, true) {
+            if is_answered && checked.valid != Valid::Unknown && !has_late_finding(&checked) {
                 repetition.accepted = Some(start);
             }
             if repetition.accepted.is_some() || self.has_passed(deadline) {
@@ -88,11 +85,11 @@ impl Loop<'_> {
         }
     }
 
-    /// The workload's result, with the warnings that a strict verdict would add.
+    /// The workload's result, with the findings about the final reads that its checker ignores.
     fn check_reads(&self, history: &History) -> Checked {
         let workload = &self.operations.workload;
         let mut checked = workload.check(history);
-        if self.test.checks_ignored_replies() && checked.violations.is_empty() {
+        if self.test.variation.model.uses_all_evidence() && checked.violations.is_empty() {
             let is_final = |op: usize| history.outline(op).is_some_and(|op| op.is_final);
             let findings = workload.check_ignored_replies(history).into_iter();
             checked.warnings.extend(findings.filter(|finding| finding.op_index.is_some_and(is_final)));
@@ -161,11 +158,7 @@ fn final_from(records: &Records, start: usize) -> impl Iterator<Item = Op> {
     ops.map(move |op| Op { is_final: op.is_final && op.index >= start, ..op })
 }
 
-fn has_late_finding(checked: &Checked, is_strict: bool) -> bool {
-    let counts = |warning: &&Finding| is_strict && warning.is_strict;
-    checked
-        .violations
-        .iter()
-        .chain(checked.warnings.iter().filter(counts))
-        .any(|finding| may_be_late(finding.kind))
+fn has_late_finding(checked: &Checked) -> bool {
+    let wrong = checked.warnings.iter().filter(|warning| warning.is_strict);
+    checked.violations.iter().chain(wrong).any(|finding| may_be_late(finding.kind))
 }

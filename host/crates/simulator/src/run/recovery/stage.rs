@@ -130,9 +130,7 @@ impl Loop<'_> {
         }
         let history = self.history_of(&load.records, 0);
         let mut checked = load.workload.check(&history);
-        if self.test.strict.is_some() {
-            apply_strict_checks(&mut checked, || load.workload.check_ignored_replies(&history));
-        }
+        apply_strict_checks(&mut checked, || load.workload.check_ignored_replies(&history));
         let may_change = |Finding { kind, .. }: &Finding| {
             kind.is_mere_unavailability()
                 || may_be_late(*kind)

@@ -32,7 +32,7 @@ pub(super) fn warning(
     let (history, value) = (transactions.history, |version| transactions.value(version).told());
     let text = format!(
         "{} has {} in key {}, but {} had already completed with the newer value {}; the consistency \
-         model forbids this stale read, but only --strict or --linearizable-keys makes it a violation",
+         model forbids this stale read",
         named(history, step.later_op),
         value(step.after),
         transactions.key_value(transactions.key_of_version(step.after)).told(),
