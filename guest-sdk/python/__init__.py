@@ -51,7 +51,7 @@ Assertions help to test a node:
 `testing.py` has the harness for unit tests, which needs Python 3.11 or later.
 
 The top level of a module runs when the component is built. An `import` inside a function works too, but each node then compiles that
-module, and a third-party package must also be imported at the top. During the build there is no
+module. The component contains only the modules that the code imports. During the build there is no
 node yet: what needs one, such as its disk, belongs in `on_init`. So do random values and the time: at the top
 level they are the same on every node, and a node logs a warning with each line that took one. To use a pure-Python package, list it in
 `requirements.txt` or install it in the project's `.venv`. Python draws its hash seed at build time, so a set of strings may

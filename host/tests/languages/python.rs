@@ -290,7 +290,10 @@ fn requirements_and_their_markers_are_resolved_for_the_python_of_the_plugin() {
         assert!(call("python3", place.path(), &["-c", MAKE_WHEELS]).status.success());
         write(&dir, "requirements.txt", "--no-index\n--find-links ..\nmodern\n");
         let plugin = "import marked, modern, sys\nassert sys.version_info[:2] == (3, 14)";
-        assert_eq!(build(&dir, plugin), (String::new(), true));
+        assert_eq!(
+            build(&dir, plugin),
+            ("installed from requirements.txt: marked 1, modern 1\n".into(), true)
+        );
     });
 }
 
@@ -319,7 +322,7 @@ fn packages_come_from_requirements_and_the_virtual_environment() {
         write(&dir, "requirements.txt", "--no-index\n--find-links vendor\n-r vendor/pins.txt\n");
         write(&dir, "vendor/pins.txt", "listed==1\n");
         let (printed, is_built) = build(&dir, "import listed");
-        assert!(!is_built && printed.contains("cannot install requirements.txt"), "{printed}");
+        assert!(!is_built && printed.contains("cannot install `listed==1`"), "{printed}");
 
         let packages = dir.join(".venv/lib/python3.12/site-packages");
         write(&packages, "editable.pth", place.path().join("library").to_str().unwrap());
@@ -334,7 +337,8 @@ node.on_inspect(lambda: [listed.VERSION, installed.VERSION])
             assert!(call("python3", &dir, &["-c", MAKE_WHEEL, listed]).status.success());
             write(&dir, "vendor/pins.txt", &format!("listed=={listed}\n"));
             write(&packages, "installed.py", &format!("VERSION = {installed}"));
-            assert_eq!(build(&dir, plugin), (String::new(), true));
+            let (printed, is_built) = build(&dir, plugin);
+            assert!(is_built, "{printed}");
             write(place.path(), "talk.txt", &format!("{INIT}= [{listed},{installed}]\n"));
             host_ok(&dir, &["converse", "../talk.txt", "--plugin", "trial"]);
         }

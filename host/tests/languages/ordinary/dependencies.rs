@@ -37,7 +37,7 @@ fn getter(top_level: &str, value: &str) -> String {
 
 #[test]
 #[ignore = "suite: python"]
-fn a_requirement_without_a_wheel_is_installed_with_a_warning() {
+fn a_requirement_without_a_wheel_is_built_once_after_a_notice() {
     with_language("python", |_| {
         let place = tempfile::tempdir().unwrap();
         let (dir, source) = (new_project(place.path(), "trial", "python"), place.path().join("rules-1"));
@@ -51,16 +51,16 @@ fn a_requirement_without_a_wheel_is_installed_with_a_warning() {
         );
         write(&dir, "requirements.txt", "--no-index\n--find-links ..\nrules\n");
         write(&dir, "plugin.py", "import rules");
-        for build in ["first", "cached"] {
+        for notices in [1, 0] {
             let text = assert_succeeds(&dir, "host build");
-            assert_eq!(text.matches("chosen for this machine's Python").count(), 1, "{build}: {text}");
+            assert_eq!(text.matches("runs its code").count(), notices, "{text}");
         }
     });
 }
 
 #[test]
 #[ignore = "suite: python"]
-fn a_local_requirement_is_installed_again_only_after_an_edit() {
+fn an_edit_of_a_local_requirement_is_noticed() {
     with_language("python", |language| {
         let place = tempfile::tempdir().unwrap();
         let (dir, common) = (new_project(place.path(), "trial", "python"), place.path().join("common"));
@@ -76,6 +76,25 @@ fn a_local_requirement_is_installed_again_only_after_an_edit() {
         }
         let watched = glomers_toolchains::Inputs::recorded(&dir.canonicalize().unwrap()).unwrap();
         assert!(watched.includes(&common.join("rules.py")));
+    });
+}
+
+#[test]
+#[ignore = "suite: python"]
+fn a_local_requirement_is_built_for_its_metadata_and_stays_editable() {
+    with_language("python", |_| {
+        let place = tempfile::tempdir().unwrap();
+        let (dir, common) = (new_project(place.path(), "trial", "python"), place.path().join("common"));
+        write(&common, "pyproject.toml", PYPROJECT);
+        write(&common, "backend.py", BACKEND);
+        write(&dir, "requirements.txt", "--no-index\n-e ../common\n");
+        write(&dir, "plugin.py", &getter("import rules", "[rules.VERSION, rules.EDITION]"));
+        for edition in [1, 2] {
+            let rules = "from importlib.metadata import version\nVERSION = version('rules')";
+            write(&common, "rules.py", &format!("{rules}\nEDITION = {edition}"));
+            assert_eq!(assert_succeeds(&dir, "host build").contains("runs its code"), edition == 1);
+            assert_eq!(ask(&dir.join("plugins/trial.wasm"), &["get"])[0]["value"], json!(["1", edition]));
+        }
     });
 }
 
@@ -194,7 +213,7 @@ fn a_python_component_changes_with_the_data_that_it_has_read_and_not_with_a_log(
 
 #[test]
 #[ignore = "suite: js"]
-fn without_its_packages_a_built_plugin_runs_with_a_warning_until_an_edit() {
+fn without_its_packages_a_plugin_fails_although_it_was_built() {
     with_language("js", |_| {
         let place = tempfile::tempdir().unwrap();
         let dir = new_project(place.path(), "trial", "js");
@@ -202,14 +221,8 @@ fn without_its_packages_a_built_plugin_runs_with_a_warning_until_an_edit() {
         write(&dir, "plugin.js", &source);
         write(&dir, "node_modules/rules/index.js", "globalThis.rules = 1;");
         let test = "host test -w echo --time-limit 1 --plugin .";
-        assert!(!assert_succeeds(&dir, test).contains("old build"));
+        assert_succeeds(&dir, test);
         std::fs::remove_dir_all(dir.join("node_modules")).unwrap();
-        let verdict = assert_succeeds(&dir, test);
-        assert!(
-            verdict.contains("old build") && verdict.contains("Could not resolve \"rules\""),
-            "{verdict}"
-        );
-        write(&dir, "plugin.js", &(source + "globalThis.edited = true;"));
-        assert_fails(&dir, test, "does not compile");
+        assert_fails(&dir, test, "Could not resolve \"rules\"");
     });
 }

@@ -8,11 +8,14 @@ use anyhow::{Context, Result, ensure};
 use glomers_protocol::diagnostics;
 use glomers_protocol::watch::Stamp;
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 
+use super::imports::Need;
+use super::modules::{LEFT_OUT, Modules};
+use super::packages::{Packages, Root};
 use super::project::project_of;
-use super::{PYTHON, local_packages, packages};
+use super::{PYTHON, local_packages};
 use crate::files::{self, File};
-use crate::subprocess::Interrupted;
 use crate::tool::Found;
 use crate::vendored_sdk::{self, SDK_DIR};
 
@@ -34,6 +37,10 @@ pub(super) struct Inputs {
     pub stamps: BTreeMap<String, Option<Stamp>>,
     /// The directories of the installed packages. The host does not watch these for changes.
     pub installed: Vec<PathBuf>,
+    /// The files that determine which packages are installed.
+    pub requirements: BTreeSet<PathBuf>,
+    /// The modules that the plugin imports. The component contains no others.
+    pub modules: Modules,
 }
 
 /// The files that a plugin's top-level code has tried to read.
@@ -63,29 +70,58 @@ pub(super) fn mounted(index: usize, path: &Path) -> String {
 }
 
 impl Inputs {
-    /// Reads the project in `dir`, and installs its requirements if they have changed. `sdk` names the
+    /// Reads the project in `dir`, and installs the requirements that the file `entry` imports. `sdk` names the
     /// folders of the host's embedded SDK, which is used if the project has no copy of its own.
-    pub fn of(dir: &Path, sdk: &[&str], tool: &Found) -> Result<Inputs> {
-        let project = project(dir, sdk)?;
-        let directories = [dir, project_of(dir)];
-        let environment = packages::of_environment(&directories);
+    pub fn of(dir: &Path, entry: &str, sdk: &[&str], tool: &Found) -> Result<Inputs> {
+        let (project, own) = (project(dir, sdk)?, Root::of(dir.to_owned(), false));
+        let (found, modules) = Packages::find(&[dir, project_of(dir)], None, tool, &|roots| {
+            let search = Vec::from_iter((0..=roots.len()).map(|index| PathBuf::from(format!("/{index}"))));
+            let mut modules = Modules::new([&own].into_iter().chain(roots), search.clone(), search);
+            modules.has_metadata = true;
+            modules.walk([mounted(0, entry.as_ref()).into()]).map(|()| modules)
+        })?;
+        let is_needed = modules.missing.values().any(|need| *need == Need::Certain);
+        ensure!(!found.has_failed || !is_needed, found.notes.join("\n"));
+        found.notes.iter().for_each(|note| diagnostics::note(format_args!("note: {note}")));
+        let installed =
+            found.roots.iter().filter(|root| root.is_installed).map(|root| root.parts[0].1.clone());
+        let installed = Vec::from_iter(installed);
+        let environment = found.environment.and(installed.first());
         environment.iter().for_each(|packages| local_packages::warn_of_stale_copies(packages, dir));
-        let required = match packages::of_requirements(&directories, tool) {
-            // The virtual environment may already have all requirements, and the machine may be offline.
-            Err(error) if environment.is_some() && !error.is::<Interrupted>() => {
-                diagnostics::note(format_args!(
-                    "warning: using only the packages of the virtual environment: {error:#}"
-                ));
-                None
+        let mut packages = vec![Listing::new(); found.roots.len()];
+        for (root, listing) in found.roots.iter().zip(&mut packages) {
+            for (inside, path) in root.parts.iter().filter(|(inside, path)| path != dir || inside != "") {
+                match path.is_dir() {
+                    true => collect(path, inside, &[], &[], listing)?,
+                    false => listing.extend(path.is_file().then(|| (inside.clone(), path.clone()))),
+                }
             }
-            required => required?,
-        };
-        let installed: Vec<_> = environment.into_iter().chain(required).collect();
-        let roots = installed.iter().flat_map(|root| [vec![root.clone()], packages::editable(root)].concat());
-        let packages: Vec<_> =
-            roots.filter(|root| root != dir).map(|root| list(&root, &[])).collect::<Result<_>>()?;
+        }
         let stamps = mounts(&packages).map(|(path, file)| (path, Stamp::of(file))).collect();
-        Ok(Inputs { project, packages, stamps, installed })
+        Ok(Inputs { project, packages, stamps, installed, requirements: found.inputs, modules })
+    }
+
+    /// Follows the imports of the modules that the top-level code has loaded by computed names. Returns whether
+    /// they reach modules that the build has not kept.
+    pub fn follow(&mut self, reads: &Reads) -> Result<bool> {
+        let known = BTreeSet::from_iter(self.modules.files.keys().cloned());
+        let loaded = reads.paths.iter().filter(|it| it.ends_with(".py")).map(PathBuf::from);
+        let loaded = BTreeSet::from_iter(loaded.filter(|it| !it.starts_with(mounted(0, SDK_DIR.as_ref()))));
+        self.modules.walk(loaded.iter().cloned())?;
+        Ok(self.modules.files.keys().any(|it| !known.contains(it) && !loaded.contains(it)))
+    }
+
+    /// The JSON from which `sources.py` learns which files to keep.
+    pub fn manifest(&self) -> Vec<u8> {
+        json!({
+            "roots": self.packages.len(),
+            "modules": Vec::from_iter(self.modules.files.keys()),
+            "metadata": Vec::from_iter(self.stamps.keys().filter(|it| it.contains("-info/"))),
+            "left_out": self.modules.left_out(),
+            "stub": format!("raise RuntimeError(f'the code imports {{__name__}} {LEFT_OUT}')"),
+        })
+        .to_string()
+        .into()
     }
 
     /// Returns the user's files to watch for changes: those that affect the build of the project in `dir`.
@@ -95,8 +131,8 @@ impl Inputs {
         let used = mounts(&self.packages).filter(|(path, _)| reads.include(path) && !path.contains("-info/"));
         let editable =
             used.map(|(_, file)| file).filter(|file| !self.installed.iter().any(|it| file.starts_with(it)));
-        let mut inputs = crate::Inputs::from_iter(packages::requirement_sources(&[dir, project_of(dir)]));
-        for file in own.chain(editable.cloned()).chain([dir.join("requirements.txt")]) {
+        let mut inputs = crate::Inputs::from_iter(&self.requirements);
+        for file in own.chain(editable.cloned()) {
             inputs.add(&file);
             // Also watch for a new package with this module's name, because Python would import it instead.
             inputs.add(&file.with_extension("").join("__init__.py"));
@@ -105,15 +141,13 @@ impl Inputs {
         inputs
     }
 
-    /// Whether any Python file outside the SDK contains `word`.
+    /// Whether any Python file of the project, or any imported module, contains `word`. The SDK does not count.
     pub fn mention(&self, word: &str) -> bool {
         let is_source =
             |path: &Path| !path.starts_with(SDK_DIR) && path.extension().is_some_and(|it| it == "py");
         let has_word = |bytes: &[u8]| String::from_utf8_lossy(bytes).contains(word);
-        let mut packages = self.packages.iter().flatten();
         self.project.iter().any(|(path, bytes)| is_source(path) && has_word(bytes))
-            || packages
-                .any(|(path, file)| is_source(path) && fs::read(file).is_ok_and(|bytes| has_word(&bytes)))
+            || self.modules.files.values().any(|module| module.text.contains(word))
     }
 
     /// Returns a cache key that changes when `settings` change, or when a file that the build depends on
@@ -193,7 +227,9 @@ fn project(dir: &Path, sdk: &[&str]) -> Result<BTreeMap<PathBuf, Vec<u8>>> {
             "the directory {name:?} is reserved for build and test output; rename your package"
         );
     }
-    let own = list(dir, RESULTS)?.into_iter().map(|(path, file)| Ok((path, read(&file)?)));
+    let mut listing = Listing::new();
+    collect(dir, Path::new(""), RESULTS, &[], &mut listing)?;
+    let own = listing.into_iter().map(|(path, file)| Ok((path, read(&file)?)));
     let mut project = own.collect::<Result<BTreeMap<_, _>>>()?;
     if !dir.join(SDK_DIR).is_dir() {
         let sdk = vendored_sdk::embedded(sdk)?.into_iter();
@@ -206,15 +242,8 @@ fn read(file: &Path) -> Result<Vec<u8>> {
     fs::read(file).with_context(|| format!("cannot read {}", file.display()))
 }
 
-/// The files below a directory, except for the `omitted` entries at its top.
-fn list(dir: &Path, omitted: &[&str]) -> Result<Listing> {
-    let mut listing = Listing::new();
-    collect(dir, Path::new(""), omitted, &[], &mut listing)?;
-    Ok(listing)
-}
-
-/// Adds the files below `dir` to `listing`, under the relative path `path`. `above` lists the directories
-/// being walked, to detect cycles of symbolic links.
+/// Adds the files below `dir` to `listing`, under the relative path `path`, except for the `omitted` entries
+/// at its top. `above` lists the directories being walked, to detect cycles of symbolic links.
 fn collect(
     dir: &Path,
     path: &Path,

@@ -9,7 +9,7 @@ use anyhow::{Context, Result};
 use glomers_runtime::guest::Cache;
 
 use super::inputs::{Inputs, Reads, mounted, mounts};
-use super::{PYTHON, SOURCES, componentize, traceback};
+use super::{MANIFEST, PYTHON, SOURCES, componentize, traceback};
 use crate::Profile;
 use crate::compiler::TOP_LEVEL_LIMIT;
 use crate::component::WHOLE_WORLD;
@@ -17,13 +17,6 @@ use crate::snapshot::{self, Outcome};
 use crate::tool::Found;
 
 const LOADER: &str = include_str!("loader.py");
-
-/// The name of a virtual file from which `loader.py` reads the list of package directories.
-const PACKAGES: &str = "packages";
-
-/// The name of a virtual file from which `loader.py` reads the paths of all Python files and package
-/// metadata.
-const SOURCE_PATHS: &str = "sources";
 
 /// Runs a plugin's top-level code in the prebuilt interpreter. `contract` is the WIT text of the world that
 /// the plugin's SDK implements. Returns the outcome, and the files that the code tried to read.
@@ -49,14 +42,7 @@ pub(super) fn load(
         files.insert(mounted(0, path), Contents::Bytes(bytes.clone()));
     }
     files.extend(mounts(&inputs.packages).map(|(path, file)| (path, Contents::File(file.clone()))));
-    let roots: String = (1..=inputs.packages.len()).map(|index| format!("/{index} ")).collect();
-    let paths: String = files
-        .keys()
-        .filter(|path| path.ends_with(".py") || path.contains("-info/"))
-        .map(|path| format!("{path}\n"))
-        .collect();
-    files.insert(SOURCE_PATHS.to_owned(), Contents::Bytes(paths.into()));
-    files.insert(PACKAGES.to_owned(), Contents::Bytes(roots.into()));
+    files.insert(MANIFEST.to_owned(), Contents::Bytes(inputs.manifest()));
     let (sender, requests) = channel();
     let read = move |path: &str| {
         let _ = sender.send(path.to_owned());

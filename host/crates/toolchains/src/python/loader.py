@@ -108,15 +108,15 @@ class WitWorld(wit_world.WitWorld):
     def load_plugin(self) -> bool | None:
         """Imports the plugin. If that fails, returns whether the cause is a syntax error."""
         with _loading():
-            sys.path.extend((_read("packages") or b"").decode().split())
-            paths = (_read("sources") or b"").decode().splitlines()
-            sources.keep_metadata(paths, _read)
+            manifest = sources.read_manifest(_read)
+            sys.path.extend(f"/{index + 1}" for index in range(manifest["roots"]))
+            sources.keep_metadata(manifest, _read)
             try:
                 importlib.import_module(ENTRY)
             except BaseException as error:  # noqa: BLE001
                 WitWorld.error = error
                 return isinstance(error, SyntaxError)
-            sources.keep(sources.importable(paths), _read)
+            sources.keep_modules(manifest, _read)
         gc.collect()
         return None
 
@@ -154,7 +154,7 @@ def _define_exports() -> None:
 for _name in *PRELOADED.split(), *(module.name for module in pkgutil.walk_packages(wit_world.__path__, "wit_world.")):
     importlib.import_module(_name)
 _define_exports()
-sources.keep(sources.files_below(LIBRARY), sources.read_file)
+sources.keep_library()
 linecache.clearcache()
 _spare = bytes(SPARE_HEAP_BYTES)
 del _spare

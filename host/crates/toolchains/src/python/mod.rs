@@ -7,11 +7,13 @@
 //! of `random` from the operating system. The host therefore caches a component. It rebuilds only when a
 //! module changes, or when a file that the top-level code has read changes.
 
+mod imports;
 mod inputs;
+mod installer;
 mod interpreter;
 mod local_packages;
+pub(super) mod modules;
 pub(super) mod packages;
-pub(super) mod pip;
 pub(super) mod project;
 mod start_order;
 
@@ -73,17 +75,26 @@ pub(super) const COMPONENTIZE: Tool = Tool {
 /// An SDK, and the WIT world that it implements.
 struct Sdk {
     folders: &'static [&'static str],
+    /// The user's file that it imports.
+    entry: &'static str,
     contract: fn(&Inputs) -> String,
     world: &'static str,
 }
 
-const FOR_NODES: Sdk = Sdk { folders: &["python"], contract, world: WHOLE_WORLD };
-const FOR_WORKLOADS: Sdk =
-    Sdk { folders: &["python-workload"], contract: |_| WORKLOAD_CONTRACT.to_owned(), world: "full-workload" };
+const FOR_NODES: Sdk = Sdk { folders: &["python"], entry: "plugin.py", contract, world: WHOLE_WORLD };
+const FOR_WORKLOADS: Sdk = Sdk {
+    folders: &["python-workload"],
+    entry: "workload.py",
+    contract: |_| WORKLOAD_CONTRACT.to_owned(),
+    world: "full-workload",
+};
 
 /// The source of the Python module `_glomers_sources`. It keeps source files in memory, so that a plugin can
 /// import modules at run time without a file system.
 const SOURCES: &str = include_str!("sources.py");
+
+/// The path at which `sources.py` reads [`Inputs::manifest`].
+const MANIFEST: &str = "/0/_glomers_manifest";
 
 /// The main Python module of a build that runs componentize-py instead of reusing the prebuilt interpreter.
 const FULL_BUILD: &str = include_str!("full_build.py");
@@ -122,24 +133,30 @@ fn compile_with(source: &Source, sdk: &Sdk) -> Result<Compiled> {
     let loss =
         (has_disk && !has_loader).then_some("every edit needs a full build, which compiles CPython again");
     COMPONENTIZE.warn_of_losses(&tool.version, loss.as_slice(), SDK_RISK);
-    let inputs = Inputs::of(&source.dir, sdk.folders, &tool)?;
+    let mut inputs = Inputs::of(&source.dir, sdk.entry, sdk.folders, &tool)?;
     let contract = (sdk.contract)(&inputs);
-    let (cache, key) =
-        (Cache::for_user(), |reads: &Reads| inputs.key(&[&tool.version, &contract, SOURCES], reads));
+    let (cache, settings) = (Cache::for_user(), [&tool.version, &contract, SOURCES]);
     // The cache key depends on which files the build reads, so load the list of files that the previous build
     // read. An outdated list is harmless, because it only causes a cache miss.
-    let list = blake3::hash(key(&Reads::default()).as_bytes());
+    let list = blake3::hash(inputs.key(&settings, &Reads::default()).as_bytes());
     let reads =
         record::load(&cache, &list).and_then(|json| serde_json::from_slice(&json).ok()).unwrap_or_default();
     start_order::warn(&source.dir, &inputs);
-    if let Ok(wasm) = cache.component_once(&key(&reads), || bail!("it is not cached")) {
+    if let Ok(wasm) = cache.component_once(&inputs.key(&settings, &reads), || bail!("it is not cached")) {
         return Ok((wasm, inputs.watched(&source.dir, &reads)));
     }
-    let loaded = if has_loader { snapshot(&tool, source, &contract, &inputs)? } else { None };
-    let (wasm, reads) =
-        loaded.map_or_else(|| full_build(&tool, source, (&contract, sdk.world), &inputs), Ok)?;
+    let (wasm, reads) = loop {
+        let loaded = if has_loader { snapshot(&tool, source, &contract, &inputs)? } else { None };
+        let built = loaded.map_or_else(|| full_build(&tool, source, (&contract, sdk.world), &inputs), Ok)?;
+        if !inputs.follow(&built.1)? {
+            break built;
+        }
+    };
     record::store(&cache, &list, Some(&serde_json::to_vec(&reads)?));
-    Ok((cache.component_once(&key(&reads), || Ok(wasm))?, inputs.watched(&source.dir, &reads)))
+    Ok((
+        cache.component_once(&inputs.key(&settings, &reads), || Ok(wasm))?,
+        inputs.watched(&source.dir, &reads),
+    ))
 }
 
 fn full_build(
@@ -151,6 +168,7 @@ fn full_build(
     // Python writes bytecode files beside the sources, so componentize-py works on a copy of the project.
     let work = tempfile::tempdir().context("cannot create a temporary directory")?;
     inputs.copy_to(work.path())?;
+    files::write(&work.path().join(&MANIFEST[1..]), &inputs.manifest())?;
     let describe = |output: &str| with_advice(&traceback(output), &source.dir);
     let wasm =
         componentize(tool, work.path(), &source.name, world, FULL_BUILD, inputs.packages.len(), describe)?;

@@ -1,6 +1,7 @@
 """Keeps source files in a component's memory. A node has no files, but functions may import modules when they are first called,
 as `datetime.strptime` and `str.encode` do. It also keeps the packages' metadata, for `importlib.metadata`."""
 
+import json
 import os
 import re
 import sys
@@ -8,6 +9,7 @@ import zlib
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from importlib.machinery import ModuleSpec, SourceFileLoader
 from importlib.util import spec_from_file_location
+from pathlib import Path
 from typing import Any
 
 PROJECT = "/0"
@@ -35,45 +37,52 @@ def read_kept(path: str) -> bytes | None:
 def keep(paths: Iterable[str], read: Read) -> None:
     for path in paths:
         _files[path] = zlib.compress(read(path) or b"")
-        _directories.add(os.path.dirname(path))
+        _directories.update(path[:at] for at, letter in enumerate(path) if letter == "/")
 
 
-def keep_metadata(paths: Iterable[str], read: Read) -> None:
-    """Keeps the metadata among these files, without the long descriptions that follow the headers."""
-    for path in filter(METADATA.fullmatch, paths):
+def read_manifest(read: Read) -> Any:
+    """The host's lists of files, from `inputs.rs`."""
+    return json.loads(read(f"{PROJECT}/_glomers_manifest") or b"")
+
+
+def keep_metadata(manifest: Any, read: Read) -> None:
+    """Keeps the packages' metadata, without the long descriptions that follow the headers."""
+    for path in filter(METADATA.fullmatch, manifest["metadata"]):
         text = (read(path) or b"").replace(b"\r\n", b"\n")
         _files[path] = zlib.compress(text if path.endswith(".txt") else text.partition(b"\n\n")[0])
         _distributions.add(os.path.dirname(path))
 
 
-def importable(paths: Iterable[str]) -> list[str]:
-    """Selects the files that are not imported yet, from the project and from the packages that are in use."""
+def _is_hidden(path: str) -> bool:
+    """Whether a file's module has a name of the standard library, which comes first on the module path."""
+    name = path.split("/")[2].removesuffix(".py")
+    return name in sys.builtin_module_names or f"{LIBRARY}/{name}.py" in _files or f"{LIBRARY}/{name}" in _directories
+
+
+def keep_modules(manifest: Any, read: Read) -> None:
+    """Keeps the modules that a function may still import. A stub that raises an error replaces each of the others."""
     imported = {getattr(module, "__dict__", {}).get("__file__") for module in sys.modules.values()}
-    used = (path for path in paths if path.startswith(f"{PROJECT}/") or path.split("/")[2] in sys.modules)
-    return [path for path in used if path.endswith(".py") and path not in imported]
+    paths = [path for path in manifest["modules"] if path not in imported and not _is_hidden(path)]
+    keep((path for path in paths if read(path) is not None), read)
+    keep((path for path in manifest["left_out"] if path not in imported), lambda _: manifest["stub"].encode())
 
 
-def files_below(root: str) -> list[str]:
-    paths: list[str] = []
-    for directory, inner, names in os.walk(root):
+def read_file(path: str) -> bytes | None:
+    return Path(path).read_bytes() if os.path.isfile(path) else None
+
+
+def keep_library() -> None:
+    for directory, inner, names in os.walk(LIBRARY):
         inner[:] = sorted(set(inner) - OMITTED)
-        paths.extend(sorted(f"{directory}/{name}" for name in names if name.endswith(".py") or directory.endswith("-info")))
-    return paths
-
-
-def read_file(path: str) -> bytes:
-    with open(path, "rb") as file:
-        return file.read()
+        keep((f"{directory}/{name}" for name in sorted(names) if name.endswith(".py")), read_file)
 
 
 def keep_mounted() -> None:
-    """Keeps what a build by componentize-py could import."""
-    keep(files_below(LIBRARY), read_file)
-    for root in sys.path:
-        if root[1:].isdigit():
-            paths = files_below(root)
-            keep(importable(paths), read_file)
-            keep_metadata(paths, read_file)
+    """Keeps what a plugin may import after a build by componentize-py."""
+    manifest = read_manifest(read_file)
+    keep_library()
+    keep_modules(manifest, read_file)
+    keep_metadata(manifest, read_file)
 
 
 class Loader(SourceFileLoader):
@@ -121,9 +130,8 @@ class KeptFinder(Finder):
     """Finds the kept modules and distributions."""
 
     def find_distributions(self, context: Any) -> Iterator[Any]:
-        # Few plugins need these modules, and the caller has already imported them.
+        # Few plugins need this module, and the caller has already imported it.
         from importlib.metadata import PathDistribution
-        from pathlib import Path
 
         class KeptPath(Path):
             def read_text(self, *_arguments: object, **_options: object) -> str:

@@ -2,12 +2,7 @@
 //! connects the standard library to the simulator. The interpreter is built once, so each program only needs
 //! its source files collected.
 
-mod imports;
-mod installer;
-mod missing;
-mod modules;
-mod requirements;
-
+use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -16,12 +11,13 @@ use anyhow::Result;
 use include_dir::{Dir, include_dir};
 use serde_json::json;
 
-use self::installer::Installer;
-use self::modules::Modules;
 use super::script::{self, Language};
-use super::{Native, Program, directory_of};
+use super::{Native, Program, Unsupported, directory_of};
+use crate::Inputs;
+use crate::python::COMPONENTIZE;
+use crate::python::modules::{LEFT_OUT, Modules};
+use crate::python::packages::{Packages, Root, sync_advice};
 use crate::python::project::{above_packages, project_of};
-use crate::python::{COMPONENTIZE, packages};
 use crate::tool::Found;
 
 pub(super) const LANGUAGE: Language = Language {
@@ -38,6 +34,13 @@ static SHIM: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/src/program/python/shim
 /// patches in `shim/` and `extension.wat`.
 const SHIM_RISK: &str = "the simulator's patches of CPython may not fit, so hashes, files and waits may differ from a native run, \
     and a stored schedule may not replay";
+
+/// The paths of the project and of its packages inside the simulator. `shim/modules.py` uses the same paths.
+const PROJECT: &str = "/program";
+const PACKAGES: &str = "/site-packages";
+
+/// The limit on the total size of a program's source files. Every simulated node holds a copy of them.
+const MAX_BYTES: usize = 32 << 20;
 
 const EXTENSION: &str = include_str!("extension.wat");
 
@@ -64,16 +67,40 @@ pub(super) fn build(source: &Path) -> Result<Program> {
     let package: Vec<_> = directory.strip_prefix(root)?.iter().map(OsStr::to_string_lossy).collect();
     let module = format!("{}.{}", package.join("."), entry.file_stem().unwrap_or_default().display());
     let file = entry.to_string_lossy();
-    let (arguments, roots) = match package.is_empty() {
-        true => ([flags, &[&file]].concat(), Vec::new()),
-        false => ([flags, &["-m", &module]].concat(), vec![root.to_owned()]),
-    };
-    let tool = LANGUAGE.require(&COMPONENTIZE)?;
-    let (Modules { entry, files, mut inputs, .. }, native, mut notes) =
-        with_packages(&entry, &tool, roots, &arguments)?;
+    let arguments =
+        if package.is_empty() { [flags, &[&file]].concat() } else { [flags, &["-m", &module]].concat() };
+    let (tool, project) = (LANGUAGE.require(&COMPONENTIZE)?, project_of(directory));
+    let inside = |path: &Path| Path::new(PROJECT).join(path.strip_prefix(project).unwrap_or(path));
+    let own = [root.to_owned(), project.to_owned(), project.join("src")];
+    let active = std::env::var_os("VIRTUAL_ENV").map(PathBuf::from);
+    let (mut packages, modules) = Packages::find(&[directory, project], active, &tool, &|roots| {
+        let places = [PROJECT].into_iter().chain(roots.iter().map(|_| PACKAGES)).map(PathBuf::from).collect();
+        let search = vec![inside(&own[0]), PACKAGES.into(), inside(&own[1]), inside(&own[2])];
+        let mut modules =
+            Modules::new([Root::of(project.to_owned(), false)].iter().chain(roots), places, search);
+        modules.main = Some(inside(&entry));
+        modules.walk([inside(&entry)]).map(|()| modules)
+    })?;
+    // Python itself puts only a script's own directory on the module path.
+    let is_used =
+        |dir: &PathBuf| if dir == root { !package.is_empty() } else { modules.used.contains(&inside(dir)) };
+    let native = native_command(&packages, &modules, own.into_iter().filter(is_used), &arguments);
+    if modules.files.values().map(|it| it.text.len()).sum::<usize>() > MAX_BYTES {
+        let cause = format!("it may import more than {} MiB of Python source", MAX_BYTES >> 20);
+        return Err(Unsupported { cause, native }.into());
+    }
+    let mut notes = std::mem::take(&mut packages.notes);
+    notes.extend(sync_advice(&[directory, project]).filter(|_| packages.roots.is_empty()));
     notes.extend(COMPONENTIZE.describe_losses(&tool.version, &[], SHIM_RISK));
-    [directory, project_of(directory)].iter().for_each(|root| inputs.add(&root.join("requirements.txt")));
+    let mut inputs =
+        Inputs::from_iter(packages.inputs.iter().chain(modules.files.values().map(|it| &it.file)));
+    modules.files.values().for_each(|it| inputs.add_scan(directory_of(&it.file), &[".py"]));
     inputs.record(source);
+    let stub = format!("__import__('_simulator').patching.unsupported(f'imports {{__name__}} {LEFT_OUT}')");
+    let left_out = if modules.is_dynamic { modules.left_out() } else { Default::default() };
+    let texts = modules.files.iter().map(|(path, it)| (path, &it.text));
+    let (entry, files) =
+        (inside(&entry), BTreeMap::from_iter(texts.chain(left_out.iter().map(|it| (it, &stub)))));
     let source = json!({ "entry": entry, "package": package, "files": files, "unbuffered": is_unbuffered })
         .to_string();
     let program = script::program(&interpreter_with(&tool)?, &source, native)?;
@@ -100,59 +127,26 @@ fn interpreter_files() -> Result<Vec<(PathBuf, Vec<u8>)>> {
     Ok(shim.map(|(path, text)| (path, text.into_bytes())).chain([extension]).collect())
 }
 
-/// Collects a program's modules, and installs the requirements that they need. Also returns the native command,
-/// which has these `roots` on its module path and these `arguments`, and notes for the user.
-///
-/// The packages of the active virtual environment come first, or those of the project's if none is active.
-fn with_packages(
-    entry: &Path,
-    tool: &Found,
-    mut roots: Vec<PathBuf>,
-    arguments: &[&str],
-) -> Result<(Modules, Native, Vec<String>)> {
-    let directories @ [directory, project] = [directory_of(entry), project_of(directory_of(entry))];
-    let active = std::env::var_os("VIRTUAL_ENV").and_then(|path| packages::site_packages(Path::new(&path)));
-    let environment = active.or_else(|| packages::of_environment(&directories));
-    let python = environment.as_ref().and_then(|it| Some(it.ancestors().nth(3)?.join("bin/python3")));
-    let python = python.filter(|it| it.is_file());
-    roots.extend(environment.clone().filter(|_| python.is_none()));
-    let mut installer = packages::requirements_file(&directories).map(|(_, file)| Installer::new(file, tool));
-    loop {
-        let installed = installer.as_ref().map(Installer::roots).unwrap_or_default();
-        let packages = Vec::from_iter(environment.iter().chain(&installed).cloned());
-        let native = |own: &[PathBuf]| {
-            native_command(python.as_deref(), &[&roots[..], &installed, own].concat(), arguments)
-        };
-        let modules = modules::collect(entry, &packages, &native(&[]))?;
-        let notes = match &mut installer {
-            Some(installer) => {
-                if installer.provide(&modules.missing(project, &packages, &installer.directories())) {
-                    continue;
-                }
-                std::mem::take(&mut installer.notes)
-            }
-            None => Vec::from_iter(packages::sync_advice(&directories).filter(|_| packages.is_empty())),
-        };
-        // The simulator always has these directories on its module path.
-        let is_used = |root: &PathBuf| {
-            let is_elsewhere = |name: &&String| !missing::has_module(directory, name);
-            !roots.contains(root)
-                && modules.imports.iter().filter(is_elsewhere).any(|it| missing::has_module(root, it))
-        };
-        let native =
-            native(&Vec::from_iter([project.to_owned(), project.join("src")].into_iter().filter(is_used)));
-        return Ok((modules, native, notes));
-    }
-}
-
+/// The command that runs a program natively, with its packages and its `own` directories on the module path.
 /// `--bin` resolves links, which would take a virtual environment's `python` out of it, so `env` starts that.
-fn native_command(python: Option<&Path>, roots: &[PathBuf], arguments: &[&str]) -> Native {
-    let path = std::env::join_paths(roots).ok().filter(|_| !roots.is_empty());
+fn native_command(
+    packages: &Packages,
+    modules: &Modules,
+    own: impl Iterator<Item = PathBuf>,
+    arguments: &[&str],
+) -> Native {
+    let python = packages.environment.as_ref().map(|it| it.join("bin/python3")).filter(|it| it.is_file());
+    let is_used = |dir: &PathBuf| modules.files.values().any(|it| it.file.starts_with(dir));
+    let others = packages.roots[if python.is_some() { packages.environment_roots } else { 0 }..].iter();
+    let others = others.map(|root| (root.is_installed, root.parts[0].1.clone()));
+    let roots =
+        others.filter(|(is_installed, dir)| *is_installed || is_used(dir)).map(|(_, dir)| dir).chain(own);
+    let path = std::env::join_paths(roots).ok().filter(|it| !it.is_empty());
     let path = path.map(|path| format!("PYTHONPATH={}", path.display()));
     if path.is_none() && python.is_none() {
         return script::native("python3", arguments);
     }
-    let python = python.map_or("python3".into(), Path::to_string_lossy);
+    let python = python.as_deref().map_or("python3".into(), Path::to_string_lossy);
     script::native("env", &[path.as_deref().as_slice(), &[&python], arguments].concat())
 }
 
