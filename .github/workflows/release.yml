@@ -95,6 +95,7 @@ jobs:
         uses: ./.github/actions/glomers
         with:
           download-url: file://${{ runner.os == 'Windows' && '/' || '' }}${{ github.workspace }}/target/packages
+          args: challenges --bundled
           working-directory: ${{ runner.temp }}/empty
       - uses: actions/upload-artifact@v7
         with:

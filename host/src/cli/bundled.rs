@@ -36,6 +36,11 @@ pub(super) fn find(name: &str) -> Result<Option<PathBuf>> {
     })
 }
 
+/// Whether `path` is the source or the unpacked component of a bundled plugin.
+pub(super) fn is_at(path: &Path) -> bool {
+    is_source(path) || path.is_file() && fs::read(path).is_ok_and(|wasm| is_unpacked(path, &wasm))
+}
+
 /// Whether this file is one that [`find`] unpacks, and so overwrites after any change.
 pub(super) fn is_unpacked(path: &Path, wasm: &[u8]) -> bool {
     path.parent().is_some_and(|dir| dir.ends_with(directory_name(wasm)))

@@ -36,13 +36,13 @@ const SUITE: &str = "host challenges";
 ///
 /// Finds the programs and plugins below the working directory. Their names, and the requests that they
 /// handle, determine which challenges each one is tested on. A `[challenges]` table in host.toml takes
-/// precedence. In a directory without source code, the command grades the bundled plugins.
+/// precedence.
 ///
 /// A solution passes if every run is valid, most operations succeed, and its metrics are below fly.io's
 /// targets.
 ///
 /// Exit status: 0 all tested challenges pass, 1 at least one fails or none was tested, 254 bad arguments, or
-/// source code without a solution.
+/// no solution was found.
 #[derive(Args)]
 #[command(group = ArgGroup::new("node_program").args(["program", "bin"]).multiple(true))]
 #[command(group = ArgGroup::new("solution").args(["program", "bin", "plugin"]).multiple(true))]
@@ -126,7 +126,11 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "FILE")]
     junit: Option<PathBuf>,
 
-    /// Build the bundled solutions from this checkout, and test them.
+    /// Test the bundled solutions instead of yours.
+    #[arg(long, conflicts_with_all = ["solution", "save", "explain"])]
+    bundled: bool,
+
+    /// Like --bundled, but first build those solutions from this checkout.
     #[arg(long, conflicts_with_all = ["solution", "save"])]
     build: bool,
 
@@ -155,7 +159,7 @@ impl Arguments {
         let given: Vec<_> =
             plugin.chain(self.program.iter().map(program)).chain(self.bin.iter().map(executable)).collect();
         match given.is_empty() {
-            true if self.build => Origin::Bundled,
+            true if self.bundled || self.build => Origin::Bundled,
             true => Origin::Repository,
             false => Origin::Given(given),
         }
@@ -177,7 +181,6 @@ pub(super) fn suggest_test_command(words: &[String]) -> String {
         None if project_test::of_challenge(challenge).is_ok() => {
             return format!("{advice} run: {HOST} test {}", challenge.id);
         }
-        None if matches!(project::candidates(here, challenge), Ok(None)) => ("--plugin", challenge.plugin),
         None => return format!("{advice} edit the `replay:` command of a graded challenge"),
     };
     let settings =
@@ -223,7 +226,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
     if !cases.is_empty() {
         let inputs =
             || summary.shown_tests().flat_map(|test| host_test::Arguments::from(test).inputs()).collect();
-        report.finish(&cases, &inputs)?;
+        report.hiding(summary.shown_tests().flat_map(|test| &test.spec.env)).finish(&cases, &inputs)?;
     }
     if arguments.json {
         print_verbatim(&serde_json::to_string_pretty(summary.rows())?)?;
@@ -286,5 +289,5 @@ pub(super) fn grade_own(
     interrupt: Arc<AtomicBool>,
 ) -> Result<Summary> {
     let origin = program.map_or(Origin::Repository, |path| Origin::Given(vec![Solution::program(path)]));
-    Pipeline { seeds: 1, frontend: &Console::new(false), interrupt }.grade_own(&origin, requested)
+    Pipeline { seeds: 1, frontend: &Console::new(false), interrupt }.grade(&origin, requested)
 }

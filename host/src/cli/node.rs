@@ -26,13 +26,12 @@ use glomers_runtime::sandbox::shortage;
 use glomers_stdio as stdio;
 use glomers_stdio::process::{Data, End, Log, LogFormat, Options, Reload};
 use glomers_toolchains::program::{Program, Variant, is_program};
-use glomers_toolchains::{OLD_BUILD, Purpose, mark_watched, source_of};
+use glomers_toolchains::{Purpose, mark_watched, source_of};
 
 use self::callers::Caller;
 use self::deadline::Deadline;
 use super::build_log::{self, BuildLog};
 use super::plugin::{self, Location, LogLevel, Rebuild, Resolved, from_here, setting};
-use super::terminal::take_caveats;
 use super::units::{duration, duration_or_zero};
 use super::{bundled, program};
 
@@ -80,7 +79,7 @@ pub(super) struct Running {
     /// Plugin to run: a name, a directory or a component.
     ///
     /// If you pass a project's directory, the host builds the plugin first. If you pass a name such as
-    /// `broadcast`, the host runs that plugin's existing component without a build, and warns if the
+    /// `broadcast`, the host runs that plugin's existing component without a build, and fails if the
     /// component is older than its sources.
     ///
     /// A name is looked up in your directory, in $GLOMERS_PLUGINS, in your repository, and then among the
@@ -201,7 +200,15 @@ impl Running {
         }
         match location {
             Location::Directory(_) => Ok((plugin::build(&path, Purpose::Node(began))?, Some(path))),
-            Location::Named { component: Some(file), .. } => Ok((plugin::as_it_is(Some(&path), &file), None)),
+            Location::Named { component: Some(component), .. } => {
+                match plugin::staleness(&path, &component) {
+                    None => Ok((Resolved { component, caveat: None }, None)),
+                    Some(_) if bundled::is_source(&path) => {
+                        Ok((plugin::build(&path, Purpose::Node(began))?, None))
+                    }
+                    Some(problem) => bail!(problem),
+                }
+            }
             Location::Named { source, .. } if !bundled::is_source(&path) => {
                 Err(plugin::not_built(name, &source))
             }
@@ -223,9 +230,13 @@ impl Running {
         let load = load::loader(absolute, log, deadline.is_some())?;
         let plugin = load(&wasm).with_context(|| format!("cannot use {}", path.display()))?;
         drop(deadline);
-        for text in caveat.into_iter().chain(take_caveats()) {
-            let text = text.trim_start_matches(OLD_BUILD).trim_start_matches("warning: ");
-            log.write("", Level::Warn, Origin::Host, &callers::for_user(text));
+        if let Some(text) = caveat {
+            log.write(
+                "",
+                Level::Warn,
+                Origin::Host,
+                &callers::for_user(text.trim_start_matches("warning: ")),
+            );
         }
         let otherwise = if self.swap_fresh { Otherwise::StartCold } else { Otherwise::Refuse };
         let reload = if self.watch {

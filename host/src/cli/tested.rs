@@ -19,10 +19,9 @@ pub(super) fn add(path: &Path) {
 
 /// Notes an executable with its arguments, which may name the code that it interprets.
 pub(super) fn add_command(path: &Path, arguments: &str) {
-    let is_carried = || std::fs::read(path).is_ok_and(|wasm| bundled::is_unpacked(path, &wasm));
     let real = dunce::canonicalize(path).unwrap_or_else(|_| path.to_owned());
     let name = match from_here(&real) {
-        _ if bundled::is_source(path) || path.is_file() && is_carried() => {
+        _ if bundled::is_at(path) => {
             format!("{} (bundled)", real.file_stem().unwrap_or_default().display())
         }
         here if here == "." => real.display().to_string(),

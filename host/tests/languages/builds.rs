@@ -4,6 +4,7 @@ mod go_mistakes;
 mod patches;
 mod project;
 mod rust;
+mod settings;
 
 use std::fs::{self, File};
 use std::os::unix::fs::symlink;

@@ -251,7 +251,10 @@ fn cargo_features_select_challenges_in_the_table_in_pins_and_in_replays() {
 
     let required = "[[bin]]\nname = 'node'\npath = 'src/main.rs'\nrequired-features = ['echo']";
     repository.write("Cargo.toml", &format!("{manifest}\n{required}"));
-    host_ok(repository.path(), &["test", "-w", "echo", "--time-limit", "1", "--program", "."]);
+    let test =
+        |path| host(repository.path(), &["test", "-w", "echo", "--time-limit", "1", "--program", path]);
+    assert!(String::from_utf8_lossy(&test(".").stderr).contains("choose one"), "Cargo fails too");
+    assert!(test(".@echo").status.success());
 }
 
 #[test]

@@ -37,7 +37,7 @@ fn a_plugin_that_refuses_most_of_what_it_is_asked_does_not_pass() {
 
 #[test]
 fn an_unanswered_echo_fails_the_first_challenge() {
-    fails("1 --plugin saboteur --set fault=late", &["| INVALID", "timed out", "--strict=answers"]);
+    fails("1 --plugin saboteur --set fault=late", &["| INVALID", "timed out"]);
     assert_eq!(challenges("1 --plugin saboteur").status.code(), Some(0));
 }
 
@@ -55,11 +55,10 @@ fn a_target_that_only_a_busy_machine_misses_is_told_and_not_held_against_anybody
 #[test]
 #[ignore = "suite: bundled-plugins"]
 fn only_the_bundled_log_is_held_to_a_message_budget() {
-    let output = challenges("5c --json");
+    let output = challenges("5c --json --bundled");
     let rows: Value = serde_json::from_slice(&output.stdout).expect("JSON and nothing else");
     let cost = &rows[0]["figures"][0];
     assert!(cost["value"].as_f64().is_some_and(|cost| cost < 1.4) && cost["below"].is_null(), "{rows}");
-    assert!(String::from_utf8_lossy(&output.stderr).contains("these are the bundled plugins"));
     assert_eq!(challenges("5c --plugin kafka-lin-kv").status.code(), Some(0));
 }
 
@@ -104,10 +103,7 @@ fn who_asks_for_more_than_challenges_do_is_told_the_command() {
             "3a --bin ./node --rate 5",
             "host test --bin ./node -w broadcast --node-count 1 --rate 10 --time-limit 20\n",
         ),
-        (
-            "--node-count 3 --plugin mine",
-            "host test --plugin mine -w echo --node-count 1 --time-limit 10 --strict=answers\n",
-        ),
+        ("--node-count 3 --plugin mine", "host test --plugin mine -w echo --node-count 1 --time-limit 10\n"),
     ] {
         let output = challenges(words);
         let said = String::from_utf8_lossy(&output.stderr);
@@ -118,7 +114,7 @@ fn who_asks_for_more_than_challenges_do_is_told_the_command() {
 
 #[test]
 fn each_row_is_announced_and_the_table_keeps_its_order() {
-    let output = challenges("3b 1 3a");
+    let output = challenges("3b 1 3a --bundled");
     let (table, notes) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
     for line in ["1 (echo): pass\n", "3a (broadcast): pass\n", "3b (broadcast): pass, "] {
         assert_eq!(notes.matches(line).count(), 1, "{line}: {notes}");
@@ -147,7 +143,7 @@ fn the_rows_do_not_depend_on_the_number_of_cores() {
 
 #[test]
 fn programs_can_read_what_came_of_it() {
-    let output = challenges("1 3b --json");
+    let output = challenges("1 3b --json --bundled");
     let rows: Value = serde_json::from_slice(&output.stdout).expect("JSON and nothing else");
     assert_eq!((&rows[0]["challenge"], &rows[0]["verdict"]), (&"1".into(), &"pass".into()), "{rows}");
     assert_eq!(rows[1]["figures"][0]["name"], "msgs-per-op", "{rows}");
@@ -160,7 +156,7 @@ fn programs_can_read_what_came_of_it() {
 #[test]
 fn one_core_finishes_the_cheapest_challenges_first_and_the_table_keeps_its_order() {
     let mut host = Command::new(host_executable());
-    host.args("challenges --no-cache 1 2 3a 4".split(' ')).env("GLOMERS_PLUGINS", plugins());
+    host.args("challenges --bundled --no-cache 1 2 3a 4".split(' ')).env("GLOMERS_PLUGINS", plugins());
     let output = host.env("RAYON_NUM_THREADS", "1").output().unwrap();
     let order = |bytes: &[u8]| {
         let text = String::from_utf8_lossy(bytes);

@@ -204,7 +204,7 @@ fn a_challenge_that_cannot_begin_is_told_with_the_reason_and_the_rest_goes_on() 
         .unwrap();
     }
     let challenges = Command::new(host_executable())
-        .args(["challenges", "1", "3a"])
+        .args(["challenges", "--bundled", "1", "3a"])
         .env("GLOMERS_PLUGINS", folder.path())
         .current_dir(&folder)
         .output()

@@ -113,7 +113,7 @@ fn junit_reports_count_what_passed_and_what_failed() {
                 .to_owned(),
             [1, 1, 0],
         ),
-        ("challenges 1".to_owned(), [1, 0, 0]),
+        ("challenges 1 --bundled".to_owned(), [1, 0, 0]),
         ("test -w echo --plugin missing".to_owned(), [1, 0, 1]),
     ] {
         host(folder.path(), &format!("{words} --junit reports/junit.xml"));

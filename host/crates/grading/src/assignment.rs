@@ -89,6 +89,11 @@ impl<'s> Assignment<'s> {
         Assignment { pinned, candidates, builds: RefCell::default(), slots, frontend }
     }
 
+    /// Makes a solution fail as if its build had, so that nothing of it runs.
+    pub fn refuse(&self, solution: Solution, text: String) {
+        self.builds.borrow_mut().push((solution, Some(BuildError { text, is_setup_problem: false })));
+    }
+
     /// Chooses and builds the solutions of a challenge. `is_requested` says whether the user named it.
     pub fn entries(&self, challenge: &'static Challenge, is_requested: bool) -> Vec<Entry> {
         let entry = |solution: &Solution, claim, foreign: Option<&'static str>| Entry {
@@ -100,6 +105,10 @@ impl<'s> Assignment<'s> {
                 .or_else(|| self.build(solution, challenge).map(Obstacle::Build)),
         };
         let stated = |(_, solutions): &Pinned| {
+            solutions
+                .iter()
+                .filter(|it| self.build_result(it).flatten().is_none())
+                .for_each(Solution::announce);
             solutions.iter().map(|solution| entry(solution, Claim::Stated, None)).collect()
         };
         let chosen = || {

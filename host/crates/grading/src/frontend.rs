@@ -17,6 +17,9 @@ pub trait Frontend: Sync {
     /// The command that runs `test`. Tests with the same command share one run, so it must cover every field.
     fn replay_command(&self, test: &Invocation) -> String;
 
+    /// Whether this value of `--plugin` selects a bundled plugin.
+    fn is_bundled(&self, plugin: &str) -> bool;
+
     /// Whether cached results may replace runs. New results are cached either way.
     fn reads_cache(&self) -> bool {
         true

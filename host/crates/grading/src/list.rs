@@ -19,8 +19,6 @@ pub struct Challenge {
     pub settings: &'static [&'static str],
     /// fly.io's flags, which `host test` and Maelstrom both accept.
     pub flags: &'static str,
-    /// Whether runs use `--strict=answers`, which rejects some wrong results that Maelstrom accepts.
-    is_strict: bool,
     /// fly.io's targets. No other limit may fail a solution.
     pub targets: &'static [Target],
     /// Metrics that are shown and have no target.
@@ -63,8 +61,8 @@ pub(super) enum Demand {
     NoAnomalyInAllSeeds,
     /// Like `NoAnomaly`, but messages may remain unread, because a poll may return arbitrarily few.
     NoAnomalyInPolls,
-    /// The run always passes, because Maelstrom never sends such requests. A wrong result is only a warning.
-    Nothing,
+    /// The nodes must neither lose nor invent a value. They may fail, because Maelstrom never sends such requests.
+    NoWrongValue,
 }
 
 /// The factor by which a bug search's number of seeds is reduced for native solutions.
@@ -188,8 +186,12 @@ const ISOLATED_START: Series = Series { demand: Demand::NoAnomaly, ..LONGEST_PAR
 
 /// A series with non-consecutive values. It exposes a node that confuses a value with its position in a list,
 /// or with its offset in a log.
-const SCATTERED: Series =
-    Series { flags: "--scattered-values --rate 20 --time-limit 1", demand: Demand::Nothing, ..SEARCH };
+const SCATTERED: Series = Series {
+    circumstances: " with values that are not 0, 1, 2 and so on",
+    flags: "--scattered-values --rate 20 --time-limit 1",
+    demand: Demand::NoWrongValue,
+    ..SEARCH
+};
 
 const SHORT_BROADCAST: Series = Series { flags: "--time-limit 1", ..SHORT };
 
@@ -261,8 +263,7 @@ impl Challenge {
     }
 
     fn spec_with(&self, more: &str) -> TestSpec {
-        let strict = if self.is_strict { "--strict=answers" } else { "" };
-        format!("{} {strict} {more}", self.flags).parse().expect("the flags of a challenge are valid")
+        format!("{} {more}", self.flags).parse().expect("the flags of a challenge are valid")
     }
 
     /// The number that all parts of a workload share: 3 for `3c`.
@@ -316,7 +317,6 @@ const PLAIN: Challenge = Challenge {
     plugin: "",
     settings: &[],
     flags: "",
-    is_strict: false,
     targets: &[],
     metrics: &[],
     pattern: Pattern::None,
@@ -331,8 +331,6 @@ pub const CHALLENGES: &[Challenge] = &[
         title: "Echo",
         plugin: "echo",
         flags: "-w echo --node-count 1 --time-limit 10",
-        // Use the strict checks, because Maelstrom accepts an echo node that leaves requests unanswered.
-        is_strict: true,
         further: &[Series { flags: "--rate 1000 --time-limit 1", ..DENSE }],
         ..PLAIN
     },

@@ -9,12 +9,11 @@ use std::sync::{Arc, OnceLock};
 use std::{panic, thread};
 
 use anyhow::{Context, Result};
-use glomers_protocol::HOST;
 use glomers_runtime::sandbox::cache::Deferral;
 
 use super::assignment::{Claim, Entry};
 use super::grader::Grader;
-use super::list::{CHALLENGES, Challenge};
+use super::list::Challenge;
 use super::row::{Grade, Row};
 use super::selection::{Origin, Selection, Work};
 use super::slots::{Need, Priority, Slots};
@@ -55,32 +54,8 @@ impl<T> Drop for Promise<T> {
 }
 
 impl Pipeline<'_> {
-    /// Grades the `requested` challenges, or all challenges if there are none. Where there is no solution,
-    /// the bundled plugins run.
+    /// Grades the `requested` challenges, or all challenges if there are none.
     pub fn grade(&self, origin: &Origin, requested: &[&'static Challenge]) -> Result<Summary> {
-        let (selection, rows) = self.run(origin, |work| Selection::of(origin, requested, work))?;
-        Ok(Summary::new(selection, rows, !requested.is_empty()))
-    }
-
-    /// Like [`Pipeline::grade`], but fails instead of running the bundled plugins.
-    pub fn grade_own(&self, origin: &Origin, requested: &[&'static Challenge]) -> Result<Summary> {
-        let first = requested.first().unwrap_or(&&CHALLENGES[0]).id;
-        let missing = || {
-            format!(
-                "there is no solution in this directory; to start one, run: {HOST} new --challenge {first}"
-            )
-        };
-        let (selection, rows) =
-            self.run(origin, |work| Selection::of_own(origin, requested, work)?.with_context(missing))?;
-        Ok(Summary::new(selection, rows, !requested.is_empty()))
-    }
-
-    /// Grades the selection that `select` makes, and returns it with a row for each entry.
-    fn run(
-        &self,
-        origin: &Origin,
-        select: impl FnOnce(Work<'_>) -> Result<Selection>,
-    ) -> Result<(Selection, Vec<Row>)> {
         let _evictions = Deferral::start();
         let (slots, entry_slots) = (&Slots::of_machine(), &Slots::of_machine());
         let free_core = || entry_slots.reserve(Need::Core, Priority::Selection);
@@ -115,7 +90,7 @@ impl Pipeline<'_> {
                 started.push((entry.clone(), verdict, thread));
                 drop(free_core());
             };
-            let selection = select(Work { slots, frontend, submit: &submit })?;
+            let selection = Selection::of(origin, requested, Work { slots, frontend, submit: &submit })?;
             frontend.on_selected(selection.has_native());
             builds.fulfil(());
             let mut started = started.into_inner();
@@ -131,7 +106,7 @@ impl Pipeline<'_> {
                 }
             };
             let rows = selection.entries.iter().map(row).collect::<Result<_>>()?;
-            Ok((selection, rows))
+            Ok(Summary::new(selection, rows, !requested.is_empty()))
         })
     }
 

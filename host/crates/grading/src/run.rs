@@ -15,7 +15,7 @@ use glomers_simulator::readiness::Failure;
 use glomers_simulator::rejection::{ProtocolViolations, is_protocol_violation};
 use glomers_simulator::results::{Results, unresponsive_node};
 use glomers_simulator::strategies::{Budget, MessageLoops};
-use glomers_simulator::{Progress, Strict, Test, failed_start, log};
+use glomers_simulator::{Progress, Test, failed_start, log};
 
 use super::list::{Challenge, Demand, Series};
 use super::row::Grade;
@@ -97,9 +97,6 @@ impl Run {
                     (again, is_over, Some(MessageLoops::Allow));
             }
         }
-        if let Some(strict) = with_unspread_values(test, &outcome) {
-            (outcome.results, arguments.spec.strict) = (strict, Some(Strict::Answers));
-        }
         let Outcome { run, results, .. } = &outcome;
         let breaks_protocol = results.violations.iter().any(is_protocol_violation);
         if breaks_protocol {
@@ -109,9 +106,15 @@ impl Run {
         let has_instant_duplicates =
             plan.trial.subject.is_deterministic() && has_only_instant_duplicates(&outcome);
         let has_early_crash = failed_start::has_early_crash(run);
+        let has_wrong_value = results
+            .violations
+            .iter()
+            .any(|it| matches!(it.kind, Anomaly::UnwrittenRead | Anomaly::LostElement));
         let verdict = match Grade::of(results) {
             _ if is_cut_short => Grade::Missed,
-            _ if has_instant_duplicates || series.demand == Demand::Nothing => Grade::Pass,
+            _ if has_instant_duplicates || series.demand == Demand::NoWrongValue && !has_wrong_value => {
+                Grade::Pass
+            }
             _ if has_early_crash && run.journal.types().all().iter().any(|kind| kind == "init_ok") => {
                 Grade::Invalid
             }
@@ -227,21 +230,15 @@ impl Run {
         })
     }
 
-    /// A warning if the run has scattered values and a wrong result.
+    /// A warning if the nodes reject scattered values, or fail on them without a wrong answer.
     pub fn scattered_values(&self) -> Option<String> {
         let Results { stats, errors, .. } = &self.results;
         let is_rejected = stats.total.valid == Valid::False
             && errors.have_any(&[ErrorCode::CRASH, ErrorCode::MALFORMED_REQUEST]);
         let is_wrong = is_rejected || self.has_unresponsive_node || self.series.is_failed_by(&self.results);
-        (self.series.demand == Demand::Nothing && is_wrong).then(|| {
-            let mistake = match self.results.violations.iter().any(|it| it.kind == Anomaly::UnwrittenRead) {
-                true => "use positions as values",
-                false => "rely on small or ascending values",
-            };
-            format!(
-                "it fails a run whose values are not Maelstrom's 0, 1, 2 and so on, so check that it does not {mistake}: {}",
-                self.results.reason()
-            )
+        (self.series.demand == Demand::NoWrongValue && is_wrong).then(|| {
+            let reason = self.results.reason();
+            format!("it fails a run whose values are not Maelstrom's 0, 1, 2 and so on: {reason}")
         })
     }
 
@@ -324,18 +321,6 @@ fn run_within_budget(
     let is_cut_short = budget
         .is_some_and(|budget| budget.is_spent(outcome.run.events, outcome.results.net.servers.msg_count));
     (outcome, is_cut_short)
-}
-
-/// The strict results of a run in which a node's final read lacks a value. Maelstrom fails such a run only if
-/// that node happens to read last. Other strict findings, such as a value that is listed twice, never fail
-/// fly.io's tests.
-fn with_unspread_values(test: &Test, Outcome { run, results, .. }: &Outcome) -> Option<Results> {
-    let is_unspread = |warning: &Finding| warning.is_strict && warning.kind == Anomaly::LostElement;
-    (results.valid == Valid::True && results.warnings.iter().any(is_unspread)).then_some(())?;
-    let test = Test { strict: Some(Strict::Answers), ..test.clone() };
-    let mut strict = Results::of(&test, &*test.workload.begin(&test.options).ok()?, run);
-    strict.violations.sort_by_key(|finding| finding.kind != Anomaly::LostElement);
-    Some(strict)
 }
 
 fn evidence(Outcome { run, results, .. }: &Outcome) -> Vec<String> {

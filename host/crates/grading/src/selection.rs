@@ -1,6 +1,5 @@
 //! Selects the solutions to grade from the command line and the working directory.
 
-use std::fs;
 use std::path::Path;
 
 use anyhow::{Result, anyhow, bail};
@@ -37,7 +36,6 @@ pub(super) struct Selection {
     pub entries: Vec<Entry>,
     /// Notes for the user about the selection, such as skipped programs.
     pub notes: Vec<String>,
-    pub is_bundled: bool,
 }
 
 /// The resources for building and probing candidates, and the callback that receives the selected entries.
@@ -54,29 +52,10 @@ impl Selection {
     /// Selects and builds the solutions of the `requested` challenges, or of all challenges if there are
     /// none.
     pub fn of(origin: &Origin, requested: &[&'static Challenge], work: Work<'_>) -> Result<Selection> {
-        Selection::find(origin, None, requested, work)?.map_or_else(|| bundled(requested, work), Ok)
-    }
-
-    /// Like [`Selection::of`], but returns `None` instead of falling back to the bundled plugins. Outside a
-    /// repository, it also searches the project around the working directory.
-    pub fn of_own(
-        origin: &Origin,
-        requested: &[&'static Challenge],
-        work: Work<'_>,
-    ) -> Result<Option<Selection>> {
-        Selection::find(origin, crate::project::enclosing().as_deref(), requested, work)
-    }
-
-    fn find(
-        origin: &Origin,
-        project: Option<&Path>,
-        requested: &[&'static Challenge],
-        work: Work<'_>,
-    ) -> Result<Option<Selection>> {
         match origin {
-            Origin::Bundled => Ok(None),
-            Origin::Given(solutions) => given(solutions, requested, work).map(Some),
-            Origin::Repository => repository(project, requested, work),
+            Origin::Bundled => fixed(requested, Solution::bundled, work),
+            Origin::Given(solutions) => given(solutions, requested, work),
+            Origin::Repository => repository(requested, work),
         }
     }
 
@@ -139,10 +118,6 @@ fn fixed(
         .require_built()
 }
 
-fn bundled(requested: &[&'static Challenge], work: Work<'_>) -> Result<Selection> {
-    Ok(Selection { is_bundled: true, ..fixed(requested, Solution::bundled, work)? })
-}
-
 fn given(solutions: &[Solution], requested: &[&'static Challenge], work: Work<'_>) -> Result<Selection> {
     let mut candidates = Vec::new();
     for solution in solutions {
@@ -201,42 +176,35 @@ fn expanded(solution: &Solution, frontend: &dyn Frontend) -> Result<Vec<Candidat
     }
 }
 
-/// Selects solutions from the working directory or its repository. Returns `None` if the directory has no
-/// source code and the repository has no solution. Without a repository, `project` takes its place.
-fn repository(
-    project: Option<&Path>,
-    requested: &[&'static Challenge],
-    work: Work<'_>,
-) -> Result<Option<Selection>> {
-    let here = dunce::canonicalize(".")?;
-    if is_host_checkout(&here) {
-        return Ok(None);
+/// Selects solutions from the working directory or its repository. Without a repository, the project around the
+/// working directory takes its place.
+fn repository(requested: &[&'static Challenge], work: Work<'_>) -> Result<Selection> {
+    let (here, project) = (dunce::canonicalize(".")?, crate::project::enclosing());
+    if is_host_checkout(&here) || here.read_dir()?.next().is_none() {
+        return Err(no_solution(&[], requested));
     }
-    let mut found = search(&here)?;
+    let (mut top, mut found) = (&*here, search(&here)?);
     // From a subdirectory such as `docs`, search the enclosing repository too. Skip the home directory, which
     // may be a dotfiles repository.
-    let repository = discovery::repository_of(&here).or(project.filter(|_| !has_solution(&found)));
+    let repository = discovery::repository_of(&here).or(project.as_deref().filter(|_| !has_solution(&found)));
     let is_project = |root: &&Path| {
-        *root != here && !is_host_checkout(root) && std::env::home_dir().as_deref() != Some(*root)
+        *root != here
+            && !is_host_checkout(root)
+            && !is_submodule(&here, root)
+            && std::env::home_dir().as_deref() != Some(*root)
     };
     if let Some(root) = repository.filter(is_project) {
         // A pin may name a program that the search does not find.
         found.1 = merged(pins_above(&here, root)?, found.1);
         if !has_solution(&found) {
             let outer = search(root)?;
-            let is_empty = fs::read_dir(&here)?.next().is_none();
-            if has_solution(&outer) || found.0.omissions.is_empty() && !is_empty {
-                found = outer;
+            if has_solution(&outer) || found.0.omissions.is_empty() {
+                (top, found) = (root, outer);
             }
         }
     }
     if !has_solution(&found) {
-        let is_fixture = repository.is_some_and(is_host_checkout);
-        return if found.0.omissions.is_empty() || is_fixture {
-            Ok(None)
-        } else {
-            Err(no_solution(&found.0.omissions, requested))
-        };
+        return Err(no_solution(&found.0.omissions, requested));
     }
     let (Discovery { candidates, unknown, omissions, .. }, pinned) = found;
     let has_commands = pinned.iter().flat_map(|(_, solutions)| solutions).any(Solution::is_native);
@@ -254,8 +222,12 @@ fn repository(
     if let Some(advice) = advice.as_ref().filter(|_| candidates.is_empty() && pinned.is_empty()) {
         bail!("{advice}");
     }
-    let mut selection =
-        Selection::assigned(&Assignment::new(pinned, candidates, work.slots, work.frontend), requested, work);
+    let refused = pinned.iter().flat_map(|(_, solutions)| solutions);
+    let refused =
+        Vec::from_iter(refused.filter_map(|it| Some((it.clone(), refusal(it, top, work.frontend)?))));
+    let assignment = Assignment::new(pinned, candidates, work.slots, work.frontend);
+    refused.into_iter().for_each(|(solution, reason)| assignment.refuse(solution, reason));
+    let mut selection = Selection::assigned(&assignment, requested, work);
     let pins: Vec<_> =
         selection.entries.iter().flat_map(|entry| &entry.solution).filter_map(Solution::path).collect();
     let omissions: Vec<_> =
@@ -269,11 +241,25 @@ fn repository(
             "if a program has to be told its workload, pass its arguments or --env, and save them: {HOST} challenges 3c --program PATH --save -- ARGS"
         ));
     }
-    Ok(Some(selection))
+    Ok(selection)
 }
 
-/// The error for a directory that has source code but no solution. Grading the bundled plugins instead would
-/// report a misleading pass.
+/// Why a pinned solution must not run when the directory `top` is graded.
+fn refusal(solution: &Solution, top: &Path, frontend: &dyn Frontend) -> Option<String> {
+    match solution {
+        Solution::Command { directory, .. } if directory != top => Some(format!(
+            "{} has commands, which run only from the top {1}; if you trust them, grade in that directory",
+            from_here(&directory.join(project_file::NAME)),
+            project_file::NAME
+        )),
+        Solution::Plugin { name, .. } if frontend.is_bundled(name) => Some(format!(
+            "{} pins the plugin {name}, but only the bundled one exists; to grade that, pass --plugin {name}",
+            project_file::NAME
+        )),
+        _ => None,
+    }
+}
+
 fn no_solution(omissions: &[Omission], requested: &[&'static Challenge]) -> anyhow::Error {
     let mut list: String =
         omissions.iter().take(MAX_OMISSIONS).map(|omission| format!("\n  {omission}")).collect();
@@ -282,8 +268,9 @@ fn no_solution(omissions: &[Omission], requested: &[&'static Challenge]) -> anyh
     }
     let first = requested.first().unwrap_or(&&CHALLENGES[0]).id;
     anyhow!(
-        "found source code, but no solution, so nothing was tested. The search skipped:{list}\n\
-         Name your program with --program PATH or --bin FILE, or start one: {HOST} new --challenge {first}"
+        "found no solution, so nothing was tested.{}{list}\n\
+         Name your program with --program PATH or --bin FILE, or start one: {HOST} new --challenge {first}",
+        if list.is_empty() { "" } else { " The search skipped:" }
     )
 }
 
@@ -331,6 +318,14 @@ fn merged(mut first: Vec<Pinned>, mut second: Vec<Pinned>) -> Vec<Pinned> {
     second.retain(|(challenge, _)| first.iter().all(|(known, _)| known.id != challenge.id));
     first.extend(second);
     first
+}
+
+/// Whether `directory` is a submodule of the repository at `root`. One that is not checked out has no `.git`.
+fn is_submodule(directory: &Path, root: &Path) -> bool {
+    let list = std::fs::read_to_string(root.join(".gitmodules")).unwrap_or_default();
+    list.lines()
+        .filter_map(|line| line.trim().strip_prefix("path = "))
+        .any(|path| root.join(path) == directory)
 }
 
 /// Whether a directory is a checkout of this project, or its `host` package. The programs there are test

@@ -6,10 +6,11 @@ use std::process::Command;
 use std::{fmt, io};
 
 use anyhow::{Context, Result, ensure};
-use glomers_campaign::Loader;
 use glomers_campaign::subject::plugin::is_bare_name;
 use glomers_campaign::trial::spec::shell::quoted;
 use glomers_campaign::trial::spec::{TestSpec, setting};
+use glomers_campaign::{Loader, project_file};
+use glomers_protocol::diagnostics;
 use glomers_toolchains::program::Variant;
 use glomers_toolchains::{Missing, from_here, subprocess};
 
@@ -108,12 +109,25 @@ impl Solution {
     /// Builds and compiles the solution, so that its tests only have to load it. Errors suggest commands with
     /// the flags of `challenge`.
     pub(crate) fn build(&self, challenge: &Challenge, frontend: &dyn Frontend) -> Result<()> {
-        self.run_build_command(frontend.loader())?;
+        self.run_build(frontend.loader())?;
         self.test(challenge.spec()).plan(frontend).map(drop)
     }
 
-    /// Runs the `build` command of a pin in `host.toml`, if the solution has one.
+    /// Prints the commands of a pin in `host.toml`. They have the user's privileges, so this precedes them.
+    pub(crate) fn announce(&self) {
+        if let Solution::Command { line, build, .. } = self {
+            let build = String::from_iter(build.iter().map(|build| format!("`{build}`, and then ")));
+            diagnostics::note(format_args!("{} runs {build}`{line}`", project_file::NAME));
+        }
+    }
+
+    /// Prints the commands of a pin in `host.toml`, and runs its `build` command, if it has one.
     pub fn run_build_command(&self, loader: &dyn Loader) -> Result<()> {
+        self.announce();
+        self.run_build(loader)
+    }
+
+    fn run_build(&self, loader: &dyn Loader) -> Result<()> {
         match self {
             Solution::Command { build: Some(line), directory, .. } => run_build(line, directory, loader),
             _ => Ok(()),

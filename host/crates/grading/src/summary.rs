@@ -57,11 +57,6 @@ impl Summary {
     /// Notes about skipped programs and untested challenges, which the table does not show.
     pub fn notes(&self) -> Vec<String> {
         let mut notes = self.selection.notes.clone();
-        if self.selection.is_bundled {
-            notes.push(format!(
-                "these are the bundled plugins, not your code; to test that, run `{HOST} challenges` in its repository, or pass --program PATH"
-            ));
-        }
         let mut graded = self.selection.entries.iter().zip(&self.rows);
         let is_doubtful =
             |row: &Row| row.verdict > Grade::Pass && row.shown.is_some() && row.of.part() > Some('a');
@@ -103,7 +98,6 @@ impl Summary {
 
     /// Pins each challenge that has a solution.
     pub fn save(&self, file: &Path) -> Result<()> {
-        ensure!(!self.selection.is_bundled, "there is no solution of yours to save");
         let graded: Vec<_> = self.rows.iter().filter(|row| row.verdict.is_graded()).collect();
         ensure!(!graded.is_empty(), "no challenge has a solution to save");
         let here = dunce::canonicalize(".")?;

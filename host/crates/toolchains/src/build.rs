@@ -1,27 +1,26 @@
 //! Builds a plugin automatically when a test or a running node needs it. Compiler messages are returned to
-//! the caller instead of being printed, along with the source files to watch for changes. The caller also
-//! gets a warning if the resulting Wasm component is out of date, or differs from the `.wasm` file that the
-//! user built earlier.
+//! the caller instead of being printed, along with the source files to watch for changes.
+//! If a build fails, an existing component runs only if it is known to be the build of the current sources.
 
 use std::fs::{self, File, TryLockError};
+use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::channel;
 use std::time::Duration;
 
 use anyhow::{Result, anyhow};
 use glomers_protocol::diagnostics::{self, Diagnostic};
-use glomers_protocol::{HOST, repository, watch};
+use glomers_protocol::{HOST, watch};
 use glomers_runtime::guest::draft::is_draft;
 
 use super::compiler::CompileError;
 use super::inputs::{Inputs, hash, modified};
-use super::language::{Language, Packaging, Source, scratch_of};
+use super::language::{Language, Packaging, Source};
 use super::layout::{components_of, test_component};
 use super::program::quoted;
 use super::python::PYTHON;
 use super::queue::Turn;
-use super::subprocess::Interrupted;
-use super::{Freshness, Profile, concerns_sources, from_here, install, messages, wasm32};
+use super::{Freshness, Profile, from_here, install, messages, wasm32};
 
 /// The kind of command that requests a build.
 #[derive(Clone, Copy)]
@@ -40,8 +39,8 @@ pub struct Build {
     /// The path of the Wasm component to run. If compilation failed, the error includes the compiler's first
     /// diagnostic.
     pub result: Result<PathBuf>,
-    /// A warning that the test must print with its result. It says that the tested Wasm component may be out
-    /// of date, or differs from the plugin's existing `.wasm` file.
+    /// A note that the test must print with its result. It says that the build differs from the plugin's existing
+    /// `.wasm` file, or why that file ran without a build.
     pub caveat: Option<String>,
     /// The warnings from the compiler and from this crate's own build steps, one line each.
     pub warnings: Vec<String>,
@@ -84,13 +83,6 @@ impl Build {
         let file = named.or(components.iter().map(PathBuf::as_path).find(|file| file.is_file()));
         let existing = file.map(|file| Existing { source, file, freshness: Freshness::of(source, file) });
         let is_test = matches!(purpose, Purpose::Test(_));
-        if let Some(copy) = existing.as_ref().filter(|it| it.freshness == Freshness::CopiedIn)
-            && (named.is_some() || !is_test)
-        {
-            let caveat = Some(copy.caveat("warning: this used", "is not the latest build of its sources"));
-            let inputs = Inputs::recorded(source).unwrap_or_default().refreshed();
-            return Build { result: Ok(copy.file.to_owned()), caveat, warnings: Vec::new(), inputs };
-        }
         let profile = if existing.as_ref().is_some_and(Existing::is_release) {
             Profile::Release
         } else if Language::marked(source).is_some_and(|language| language.name == PYTHON.name) {
@@ -110,7 +102,11 @@ impl Build {
                 return Ok((install::publish(&plugin, &components, &wasm, &inputs)?.wasm, None, inputs));
             };
             let built = install::install(&test_component(source, kept.file), &wasm)?;
-            Ok((built.wasm, Some(kept.caveat("note: the tested build differs from", reason)), inputs))
+            let (file, source) = (from_here(kept.file), quoted(source));
+            let note = format!(
+                "note: the tested build differs from {file}, which {reason}; to replace it, run: {HOST} build {source}"
+            );
+            Ok((built.wasm, Some(note), inputs))
         });
         let mut error: anyhow::Error = match result {
             Ok((component, caveat, inputs)) => {
@@ -123,7 +119,14 @@ impl Build {
         if let Some(CompileError { name, .. }) = error.downcast_ref() {
             error = anyhow!("{name} does not compile:\n\n{}", messages::first_error(&output));
         }
-        let caveat = existing.and_then(|existing| existing.fallback_caveat(&error, &text));
+        let is_current =
+            |it: &Existing<'_>| it.freshness == Freshness::Unchanged && Inputs::recorded(source).is_some();
+        let caveat = existing.filter(|it| is_current(it) && cannot_build_here(source, &error)).map(|it| {
+            format!(
+                "note: {} was built from the current sources, and runs without a build: {error:#}",
+                from_here(it.file)
+            )
+        });
         let result = file.filter(|_| caveat.is_some()).map(Path::to_owned).ok_or(error);
         Build { result, caveat, warnings, inputs: Inputs::after_failure(source, &text).read_since(began) }
     }
@@ -156,51 +159,6 @@ impl Existing<'_> {
             _ => is_watched().then_some("a node is watching"),
         }
     }
-
-    /// Decides whether the existing component may run after a failed build. If so, returns the warning to
-    /// show the user. Returns `None` if the build was interrupted or a source edit may have caused the
-    /// failure.
-    fn fallback_caveat(&self, error: &anyhow::Error, messages: &str) -> Option<String> {
-        let is_uninstalled = |file: &PathBuf| !file.exists() && file.iter().any(|it| it == "node_modules");
-        if let Freshness::Stale(changed) = &self.freshness
-            && let Some(edited) = changed.iter().find(|file| !is_uninstalled(file))
-        {
-            let advice = format!("{error:#}. Then run");
-            return lacks_toolchain(self.source).then(|| staleness(self.source, self.file, edited, &advice));
-        }
-        let (recorded, root) = (Inputs::recorded(self.source), repository::root_of(self.source));
-        let is_new = |file: &Path| match &recorded {
-            Some(recorded) => {
-                !recorded.includes(file) && file.starts_with(root.as_deref().unwrap_or(self.source))
-            }
-            None => modified(file) > modified(self.file),
-        };
-        let mentioned = Inputs::mentioned(messages, self.source).without(&scratch_of(self.source));
-        if error.is::<Interrupted>() || mentioned.files().any(|file| concerns_sources(file) && is_new(file)) {
-            return None;
-        }
-        let (file, cause) =
-            (from_here(self.file), Vec::from_iter(format!("{error:#}").split_whitespace()).join(" "));
-        Some(format!("{OLD_BUILD}no known source of {file} has changed, but the build failed: {cause}"))
-    }
-
-    fn caveat(&self, start: &str, clause: &str) -> String {
-        let (file, source) = (from_here(self.file), quoted(self.source));
-        format!("{start} {file}, which {clause}; to replace it, run: {HOST} build {source}")
-    }
-}
-
-/// The prefix of the warning that an outdated Wasm component was used.
-pub const OLD_BUILD: &str = "warning: this used an old build: ";
-
-/// Formats the warning that `component` is out of date because its source file `edited` has changed or was
-/// deleted. The warning ends with `advice`, followed by the command that rebuilds the component.
-pub fn staleness(source: &Path, component: &Path, edited: &Path, advice: &str) -> String {
-    let relation = if edited.exists() { "is older than" } else { "was built from the deleted file" };
-    let (edited, wasm, source) = (from_here(edited), from_here(component), quoted(source));
-    format!(
-        "{OLD_BUILD}{wasm} {relation} {edited}, so it may lack your latest changes; {advice}: {HOST} build {source}"
-    )
 }
 
 /// Takes a shared lock on the plugin directory `source` until this process ends. The lock tells tests not to
@@ -222,11 +180,12 @@ fn collect<T>(work: impl FnOnce() -> T) -> (T, String, Vec<String>) {
     (result, lines.try_iter().collect(), notes.try_iter().collect())
 }
 
-/// Returns `true` if a build tool is missing. Only the tools needed for the plugin in the directory `source`
-/// are checked.
-fn lacks_toolchain(source: &Path) -> bool {
-    Language::marked(source).is_some_and(|language| match language.packaging {
-        Packaging::Crate => !matches!(wasm32::installer(source, wasm32::TARGET), Ok(None)),
-        Packaging::Directory => language.tools.iter().any(|tool| tool.find().is_none()),
-    })
+/// Whether the build of `source` failed because of this machine: the project is read-only, or a tool is missing.
+fn cannot_build_here(source: &Path, error: &anyhow::Error) -> bool {
+    let kind = error.downcast_ref().map(io::Error::kind);
+    matches!(kind, Some(ErrorKind::PermissionDenied | ErrorKind::ReadOnlyFilesystem))
+        || Language::marked(source).is_some_and(|language| match language.packaging {
+            Packaging::Crate => !matches!(wasm32::installer(source, wasm32::TARGET), Ok(None)),
+            Packaging::Directory => language.tools.iter().any(|tool| tool.find().is_none()),
+        })
 }

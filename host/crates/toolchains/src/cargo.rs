@@ -8,6 +8,7 @@ use std::process::Command;
 use anyhow::{Context, Result, anyhow};
 use serde::Deserialize;
 
+use crate::cargo_configuration;
 use crate::subprocess::run;
 
 /// A command that runs Cargo in `dir`.
@@ -117,9 +118,11 @@ pub(super) fn plugin_name(dir: &Path) -> Result<String> {
         .to_owned())
 }
 
-/// Returns the `[profile.<name>]` table of the `Cargo.toml` in the workspace directory `root`.
-pub(super) fn profile(root: &Path, name: &str) -> Option<toml::Value> {
-    manifest(root).ok()?.profile.remove(name)
+/// The `[profile.<name>]` tables for a build in `dir`, a directory of the workspace at `root`, in order of
+/// precedence.
+pub(super) fn profiles(root: &Path, dir: &Path, name: &str) -> Vec<toml::Value> {
+    let files = cargo_configuration::files(dir).chain([root.join("Cargo.toml")]);
+    files.filter_map(|file| cargo_configuration::read(&file).get("profile")?.get(name).cloned()).collect()
 }
 
 /// Whether test builds of the crate in `dir` enable debug assertions and overflow checks. Setting
@@ -135,8 +138,6 @@ struct Manifest {
     package: Option<Package>,
     #[serde(default)]
     lib: Lib,
-    #[serde(default)]
-    profile: toml::Table,
     #[serde(default)]
     dependencies: toml::Table,
     workspace: Option<toml::Value>,

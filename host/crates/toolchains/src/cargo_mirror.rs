@@ -12,6 +12,7 @@ use std::path::{Component, Path, PathBuf};
 use anyhow::{Context, Result};
 use toml::Value;
 
+use super::cargo_configuration::with_includes;
 use super::files::{entries, source_entries, touch, update};
 use super::inputs::Inputs;
 use super::local_dependencies::with_local_dependencies;
@@ -79,6 +80,7 @@ impl Mirror {
         // Do not copy the configuration in `~/.cargo`: Cargo reads it anyway, and it may contain tokens.
         let home = dirs::home_dir().unwrap_or_default().join(".cargo");
         files.retain(|file| file.parent() != Some(&home));
+        files = files.into_iter().flat_map(with_includes).filter(|file| file.is_file()).collect();
         // Skip files that are below a symlinked directory. They are copied under their real paths instead.
         files.retain(|file| !file.ancestors().any(|above| links.contains_key(above)));
         files.insert(lock.clone());

@@ -39,8 +39,8 @@ const NLOHMANN_JSON: Tool = Tool {
     version: "3.12.0",
     also_tried: &[],
     oldest: None,
-    commands: &[&["python3"]],
-    version_arguments: &["-c", "from importlib.metadata import version; print(version('nlohmann-json'))"],
+    commands: &[&["python3", "-c", "import sys; sys.path[:] = filter(None, sys.path); exec(sys.argv[1])"]],
+    version_arguments: &["from importlib.metadata import version; print(version('nlohmann-json'))"],
 };
 
 const COMPILE_FLAGS: &[&str] = &["-std=c++20", "-fno-exceptions", "-O2", "-UNDEBUG", "-Wall", "-Wextra"];
@@ -70,7 +70,7 @@ const FOLDERS: &[&str] = &["abi", "cpp"];
 /// The include directory of the nlohmann-json package.
 fn json_headers(package: &Found) -> Result<PathBuf> {
     let script = "from importlib.util import find_spec; print(find_spec('nlohmann_json').origin)";
-    let module = subprocess::run(package.command().args(["-c", script]))?.unwrap_or_default();
+    let module = subprocess::run(package.command().arg(script))?.unwrap_or_default();
     let dir = PathBuf::from(module).with_file_name("include");
     ensure!(
         dir.join("nlohmann/json.hpp").is_file(),

@@ -151,12 +151,21 @@ impl Compiler {
         // `GOENV=off` disables the user's Go configuration file, which is meant for native programs.
         // `GOTOOLCHAIN=local` below stops Go from downloading a newer toolchain.
         command.envs([("GOOS", "wasip1"), ("GOARCH", "wasm"), ("GOENV", "off")]);
-        command.env("GOFLAGS", format!("-tags={}", self.tags.join(",")));
+        let flags = settings::flags();
+        let tags = Vec::from_iter(self.tags.iter().copied().chain(tags_in(&flags)));
+        command.env("GOFLAGS", format!("-tags={}", tags.join(",")));
         command.envs([("GOTOOLCHAIN", "local"), ("GOEXPERIMENT", "")]);
         command.env("GOWORK", self.workspace.as_deref().unwrap_or(Path::new("off")));
         command.envs(self.variables.iter().cloned());
         command
     }
+}
+
+/// The build tags in a value of `GOFLAGS`.
+pub(super) fn tags_in(flags: &str) -> impl Iterator<Item = &str> {
+    let list =
+        flags.split_whitespace().rev().find_map(|flag| flag.trim_start_matches('-').strip_prefix("tags="));
+    list.unwrap_or_default().split(',').filter(|tag| !tag.is_empty())
 }
 
 /// The second number of a version such as `1.26.3`.

@@ -67,6 +67,7 @@ pub(super) fn publish(
 ) -> Result<Built> {
     let (mut first, newest) = (None, inputs.files().filter_map(modified).max());
     for file in components {
+        file.parent().map_or(Ok(()), |plugins| source.ensure_inside(plugins))?;
         first.get_or_insert(install(file, wasm)?);
         // `install` does not rewrite an unchanged file, so update its modification time if a source file is
         // newer. The host falls back to comparing these times when it has no record of the last build.

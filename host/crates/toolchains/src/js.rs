@@ -215,7 +215,9 @@ fn patch_bundle(source: &Source, esbuild: &Found, sdk: &Path, bundle: &Path) -> 
     let text = variables::with_list(&text, &places, &source.dir).unwrap_or(text);
     let text = own_code::with_description(&text).unwrap_or(text);
     let text = with_jobs(&text).unwrap_or(text);
-    let text = lowering::GENERATOR_RETURN.apply(&text, &mut losses);
+    let mut bugs = Vec::new();
+    let text = lowering::GENERATOR_RETURN.apply(&text, &mut bugs);
+    ESBUILD.refuse_losses(&esbuild.version, &bugs)?;
     let text = lowering::FAST_ASYNC.apply(&text, &mut losses);
     ESBUILD.warn_of_losses(&esbuild.version, &losses, ESBUILD_RISK);
     let text = format!("{text}\nglobalThis.glomersPlaces = {};\n", serde_json::to_string(&places)?);

@@ -174,9 +174,25 @@ impl Source {
     /// Creates the [directory for intermediate files](scratch_of).
     pub fn scratch(&self) -> Result<PathBuf> {
         let scratch = scratch_of(&self.dir);
+        self.ensure_inside(&scratch)?;
         repository::create_ignored(&scratch, "*")
             .with_context(|| format!("cannot create {}", scratch.display()))?;
         Ok(scratch)
+    }
+
+    /// Fails if the directory `output` or its parent is a symbolic link that leaves the plugin's repository.
+    pub(super) fn ensure_inside(&self, output: &Path) -> Result<()> {
+        let Some(root) = repository::root_of(&self.dir) else { return Ok(()) };
+        let mut inner = output.ancestors().take(2).take_while(|path| path.starts_with(&root));
+        match inner.find(|path| {
+            dunce::canonicalize(path).is_ok_and(|real| !real.starts_with(&root) && path.is_symlink())
+        }) {
+            Some(link) => bail!(
+                "{} is a link that leaves the repository, so the build cannot write there; remove it",
+                files::from_here(link)
+            ),
+            None => Ok(()),
+        }
     }
 
     /// Warns if the plugin was renamed and a `.wasm` file with the old name remains next to the new output
@@ -202,6 +218,9 @@ impl Source {
     /// Takes the plugin's build lock. Concurrent builds would write to the same directory.
     fn lock(&self) -> Result<FileLock> {
         let path = self.scratch()?.join("lock");
+        // A compiler would write through a link that came with the sources. Go's build recreates `_goroot`.
+        let links = files::entries(&self.scratch()?).filter(|it| it.is_symlink() && !it.ends_with("_goroot"));
+        links.for_each(|link| _ = fs::remove_file(link));
         let locked = FileLock::acquire(&path, &format!("to build {}", self.name));
         locked.with_context(|| format!("cannot lock {}", path.display()))
     }

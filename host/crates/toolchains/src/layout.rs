@@ -8,7 +8,7 @@ use glomers_protocol::repository;
 
 use super::language::Packaging;
 use super::local_dependencies::workspace_of;
-use super::sources::{concerns_sources, directories_below};
+use super::sources::{concerns_sources, directories_up_to};
 use super::{Inputs, Language, cargo, cargo_mirror, files, language_of, program};
 
 /// Returns the paths to which a build writes the `.wasm` file of the plugin in `dir`. The first path is the
@@ -34,25 +34,11 @@ pub(super) fn components_of(dir: &Path) -> Result<Vec<PathBuf>> {
         root != dir && is_inside && owner.is_none_or(|owner| owner == dir)
     };
     Ok(match root.filter(may_share) {
-        None => [Some(file_in(dir)), released_component(dir, &name).filter(|_| !is_crate)]
-            .into_iter()
-            .flatten()
-            .collect(),
+        None => vec![file_in(dir)],
         Some(root) if !dir.starts_with(root.join("plugins")) => vec![file_in(dir), file_in(&root)],
         Some(root) if is_crate && !cargo::has_sdk(&root) => vec![file_in(&root), file_in(dir)],
         Some(root) => vec![file_in(&root)],
     })
-}
-
-/// The path to which release 0.1.1 built the plugin in `plugins/NAME` or `plugins/GROUP/NAME`, unless another
-/// plugin claims it. Outside the plugin's repository, that file is only refreshed.
-fn released_component(dir: &Path, name: &str) -> Option<PathBuf> {
-    let plugins = dir.ancestors().skip(1).take(2).find(|it| it.ends_with("plugins"))?;
-    let file = plugins.join(format!("{name}.wasm"));
-    let mut rivals =
-        files::entries(plugins).map(|group| group.join(name)).chain(owners(plugins.parent()?, name));
-    let is_inside = repository::root_of(dir).is_some_and(|root| plugins.starts_with(root));
-    ((is_inside || file.is_file()) && !rivals.any(|it| it != dir && has_name(&it, name))).then_some(file)
 }
 
 /// Returns the directories from which `root/plugins/NAME.wasm` may be built, in order of precedence.
@@ -110,7 +96,7 @@ pub fn plugins_named(root: &Path, name: &str, is_searched: &dyn Fn(&Path) -> boo
     let may_hold_plugins = |dir: &Path| {
         (!dir.is_symlink() || dir.ends_with(name)) && !is_excluded_from_search(dir) && is_searched(dir)
     };
-    let mut found = directories_below(vec![root.to_owned()], &may_hold_plugins);
+    let mut found = directories_up_to(usize::MAX, vec![root.to_owned()], &may_hold_plugins);
     found.retain(|dir| match dir.ends_with(name) && super::is_plugin(dir) {
         true => is_project(dir),
         false => has_name(dir, name),

@@ -8,6 +8,7 @@ mod build;
 mod build_directory;
 mod c;
 mod cargo;
+mod cargo_configuration;
 mod cargo_metadata;
 mod cargo_mirror;
 mod cargo_target;
@@ -54,7 +55,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail};
 use glomers_runtime::guest::module::to_component;
 
-pub use self::build::{Build, OLD_BUILD, Purpose, mark_watched, staleness};
+pub use self::build::{Build, Purpose, mark_watched};
 pub use self::component::componentize;
 pub use self::files::{canonical, from_here, is_editor_file, replace_file, show_absolute_paths};
 pub use self::inputs::Inputs;
@@ -64,12 +65,13 @@ use self::language::{Packaging, Source};
 pub use self::layout::{
     existing_component, is_project, is_superseded, plugins_at, plugins_named, source_of, test_component,
 };
+pub use self::local_dependencies::patch_files;
 pub use self::messages::first_error;
 pub use self::profile::{Profile, has_checks};
 pub use self::program::go::node_source::go_plugins_below;
 pub use self::record::{Freshness, newer_source};
 pub use self::rust::build_crates;
-pub use self::sources::{concerns_sources, patch_files, source_dirs};
+pub use self::sources::{concerns_sources, source_dirs};
 pub use self::tool::{Found, Missing, Registry, Tool, directory, has_program};
 use glomers_protocol::HOST;
 

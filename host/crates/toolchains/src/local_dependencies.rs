@@ -2,11 +2,11 @@
 //! entries (even unused ones) and Go `replace` directives. This module reads the manifests directly, without
 //! running Cargo or Go.
 
-use std::fs;
 use std::path::{Path, PathBuf};
 
 use toml::{Table, Value};
 
+use crate::cargo_configuration::{self, read};
 use crate::project::go_manifest::Manifest;
 
 /// Returns `dir`, followed by the directories of its direct and indirect local dependencies.
@@ -28,21 +28,20 @@ pub(super) fn with_local_dependencies(dir: &Path) -> Vec<PathBuf> {
     found
 }
 
-/// Returns the Cargo manifest and configuration files that may have a `[patch]` section for the crate in
-/// `dir`. Each file is paired with the base directory of the relative paths in it.
-pub(super) fn patch_files(dir: &Path) -> Vec<(PathBuf, &Path)> {
+/// Returns the Cargo manifest and configuration files that may have a `[patch]` section for the crate in `dir`.
+pub fn patch_files(dir: &Path) -> Vec<PathBuf> {
     if !dir.join("Cargo.toml").is_file() {
         return Vec::new();
     }
-    let root = workspace_of(dir);
-    let configurations = root.ancestors().map(|above| (above.join(".cargo/config.toml"), above));
-    let files = [(root.join("Cargo.toml"), root)].into_iter().chain(configurations);
-    files.filter(|(file, _)| file.is_file()).collect()
+    let files = [workspace_of(dir).join("Cargo.toml")].into_iter().chain(cargo_configuration::files(dir));
+    files.filter(|file| file.is_file()).collect()
 }
 
 fn cargo_patches(dir: &Path) -> Vec<PathBuf> {
     let mut found = Vec::new();
-    for (file, base) in patch_files(dir) {
+    for file in patch_files(dir) {
+        // A path in a configuration starts above the file's directory.
+        let base = file.with_file_name(if file.ends_with("Cargo.toml") { "" } else { ".." });
         let file = read(&file);
         let lists = values(file.get("patch")).chain(file.get("replace"));
         let patches = lists.flat_map(|list| values(Some(list))).filter_map(path_of);
@@ -80,11 +79,6 @@ fn go_replacements(dir: &Path) -> Vec<PathBuf> {
     let targets = manifest.directives("replace").into_iter().filter_map(|mut words| words.pop());
     let paths = targets.filter(|target| target.starts_with('.') || Path::new(target).is_absolute());
     paths.map(|path| dir.join(path)).collect()
-}
-
-/// Parses a TOML file. Returns an empty table on failure, because Cargo reports the error during the build.
-fn read(file: &Path) -> Table {
-    fs::read_to_string(file).ok().and_then(|text| toml::from_str(&text).ok()).unwrap_or_default()
 }
 
 fn values(table: Option<&Value>) -> impl Iterator<Item = &Value> {

@@ -95,7 +95,7 @@ impl Profile {
 
     /// Returns the Cargo profile and settings for the crate in `dir`, a member of the workspace at `root`.
     pub(super) fn for_crate(self, root: &Path, dir: &Path) -> CargoProfile {
-        let base = if cargo::profile(root, "plugin").is_some() { "plugin" } else { "release" };
+        let base = if cargo::profiles(root, dir, "plugin").is_empty() { "release" } else { "plugin" };
         let (name, mut settings): (_, Vec<_>) = match self {
             Profile::Release => (base, Vec::new()),
             Profile::Test => (base, INCREMENTAL.map(|setting| format!("profile.{base}.{setting}")).into()),
@@ -104,7 +104,7 @@ impl Profile {
         let mut has_checks = false;
         if self != Profile::Release && cargo::wants_checks(dir) {
             for key in CHECKS {
-                let is_on = user_setting(root, base, key).unwrap_or(true);
+                let is_on = user_setting(root, dir, base, key).unwrap_or(true);
                 settings.push(format!("profile.{name}.{key}={is_on}"));
                 has_checks |= is_on;
             }
@@ -119,11 +119,12 @@ impl Profile {
     }
 }
 
-/// Returns the value that the user has set for a Cargo profile key, in the environment or in the manifest.
-fn user_setting(root: &Path, profile: &str, key: &str) -> Option<bool> {
+/// Returns the value that the user has set for a Cargo profile key, wherever Cargo looks for it.
+pub(super) fn user_setting(root: &Path, dir: &Path, profile: &str, key: &str) -> Option<bool> {
     let variable = format!("CARGO_PROFILE_{profile}_{key}").replace('-', "_").to_uppercase();
     let in_environment = env::var(variable).ok().and_then(|value| value.parse().ok());
-    in_environment.or_else(|| cargo::profile(root, profile)?.get(key)?.as_bool())
+    in_environment
+        .or_else(|| cargo::profiles(root, dir, profile).iter().find_map(|table| table.get(key)?.as_bool()))
 }
 
 /// Records in the component that it was built with debug assertions or overflow checks. A later rebuild for

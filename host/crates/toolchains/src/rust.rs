@@ -85,10 +85,12 @@ pub fn build_crates(
 ) -> Result<Vec<Built>> {
     let mut built = Vec::new();
     while let Some(first) = crates.first() {
-        let settings = profile.for_crate(root, first);
-        let group: Vec<_> = crates.extract_if(.., |dir| profile.for_crate(root, dir) == settings).collect();
+        let settings_of =
+            |dir: &Path| (profile.for_crate(root, dir), configured_directory(root, dir).to_owned());
+        let settings = settings_of(first);
+        let group: Vec<_> = crates.extract_if(.., |dir| settings_of(dir) == settings).collect();
         let began = watch::now();
-        for (dir, (wasm, inputs)) in cargo_build(root, &group, &settings)? {
+        for (dir, (wasm, inputs)) in cargo_build(root, &group, &settings.0)? {
             let source = Source::at(&dir, profile)?;
             let elsewhere = place(&dir).map(|place| vec![place.join(format!("{}.wasm", source.name))]);
             let components = elsewhere.map_or_else(|| layout::components_of(&dir), Ok)?;
@@ -96,6 +98,15 @@ pub fn build_crates(
         }
     }
     Ok(built)
+}
+
+/// Where Cargo must run to have the configuration and the toolchain of the crate in `dir`: the workspace's `root`,
+/// unless a directory below it has its own.
+fn configured_directory<'p>(root: &'p Path, dir: &'p Path) -> &'p Path {
+    let has_own = |dir: &&Path| {
+        [".cargo", "rust-toolchain.toml", "rust-toolchain"].iter().any(|name| dir.join(name).exists())
+    };
+    dir.ancestors().take_while(|above| above.starts_with(root)).find(has_own).unwrap_or(root)
 }
 
 /// The crates in `root/plugins`.
@@ -120,7 +131,7 @@ fn cargo_build(root: &Path, crates: &[PathBuf], profile: &CargoProfile) -> Resul
         _ => "the workspace".to_owned(),
     };
     let mut command = build_command(root, crates, profile)?;
-    let claim = Claim::new(root, profile)?;
+    let claim = Claim::new(configured_directory(root, &crates[0]), profile)?;
     // Keep only the artefacts of the requested crates. A dependency that is a `cdylib` also produces a
     // `.wasm` file.
     let wanted: Vec<_> = crates.iter().flat_map(dunce::canonicalize).collect();
@@ -144,6 +155,7 @@ fn cargo_build(root: &Path, crates: &[PathBuf], profile: &CargoProfile) -> Resul
 
 /// The Cargo command that builds these crates.
 pub(super) fn build_command(root: &Path, crates: &[PathBuf], profile: &CargoProfile) -> Result<Command> {
+    let root = configured_directory(root, &crates[0]);
     add_target(root, TARGET)?;
     let mut cargo = cargo(root);
     cargo.args(["build", "--target", TARGET, "--message-format", "json-render-diagnostics"]);

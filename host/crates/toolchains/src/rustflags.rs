@@ -8,6 +8,11 @@ use std::process::Command;
 
 use anyhow::{Context, Result};
 use cargo_config2::{Config, Flags, ResolveOptions};
+use tempfile::TempDir;
+
+use crate::cargo::cargo;
+use crate::cargo_configuration::{files, read};
+use crate::subprocess::run;
 
 /// The environment variables that override all rustc flags in Cargo's configuration.
 pub(super) const VARIABLES: [&str; 2] = ["CARGO_ENCODED_RUSTFLAGS", "RUSTFLAGS"];
@@ -45,7 +50,12 @@ impl Rustflags {
     /// only for `target` follow.
     pub fn of_project(directory: &Path, target: &str) -> Result<Rustflags> {
         let read = || -> Result<Rustflags> {
-            let config = Config::load_with_cwd(directory)?;
+            let merged = merged_by_cargo(directory)?;
+            let load = |options: ResolveOptions| match &merged {
+                Some(home) => Config::load_with_options("/", options.cargo_home(home.path().to_owned())),
+                None => Config::load_with_options(directory, options),
+            };
+            let config = load(ResolveOptions::default())?;
             let host = config.host_triple()?;
             let mut defaults = config.build.target.iter().flatten().map(|target| target.triple());
             let native = defaults.find(|triple| !triple.starts_with("wasm")).unwrap_or(host);
@@ -53,7 +63,7 @@ impl Rustflags {
 
             let variables = env::vars_os().filter(|(name, _)| !VARIABLES.iter().any(|other| name == other));
             let options_of_files = ResolveOptions::default().env(variables).host_triple(host);
-            let files = Config::load_with_options(directory, options_of_files)?;
+            let files = load(options_of_files)?;
             let general = [files.rustflags(host)?, files.build.rustflags.clone()].map(options).concat();
             let mut specific = options(files.rustflags(target)?);
             specific.retain(|option| !general.contains(option));
@@ -78,6 +88,25 @@ impl Rustflags {
     pub fn apply(&self, cargo: &mut Command) {
         cargo.env(VARIABLES[0], self.0.join("\x1f"));
     }
+}
+
+/// If the configuration of `directory` has an `include`, which `cargo_config2` ignores, returns a directory whose
+/// `config.toml` has the tables `build` and `target` as Cargo merges them.
+fn merged_by_cargo(directory: &Path) -> Result<Option<TempDir>> {
+    if !files(directory).any(|file| read(&file).contains_key("include")) {
+        return Ok(None);
+    }
+    let mut get = cargo(directory);
+    get.args(["-Zunstable-options", "config", "get", "--format=json"]).env("RUSTC_BOOTSTRAP", "1");
+    let mut tables: toml::Table = serde_json::from_str(&run(&mut get)?.map_err(anyhow::Error::msg)?)?;
+    tables.retain(|name, _| ["build", "target"].contains(&name));
+    // A relative path of a compiler would start in the new directory.
+    if let Some(toml::Value::Table(build)) = tables.get_mut("build") {
+        build.retain(|name, _| !name.starts_with("rustc"));
+    }
+    let home = tempfile::tempdir()?;
+    std::fs::write(home.path().join("config.toml"), tables.to_string())?;
+    Ok(Some(home))
 }
 
 /// Adds rustc `options` to a Cargo command that builds for `target`. This works whether or not

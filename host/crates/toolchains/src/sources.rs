@@ -5,7 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use super::files;
-use super::local_dependencies::{self, with_local_dependencies};
+use super::local_dependencies::with_local_dependencies;
 
 /// The maximum number of directories that `directories_below` visits.
 const MAX_DIRECTORIES: usize = 10_000;
@@ -47,11 +47,6 @@ fn is_part_of_library(library: &Path, path: &Path) -> bool {
     name == manifest || name.ends_with(extension) && !name.ends_with("_test.go")
 }
 
-/// Returns the Cargo manifests and configurations that may patch the dependencies of the plugin in `dir`.
-pub fn patch_files(dir: &Path) -> Vec<PathBuf> {
-    local_dependencies::patch_files(dir).into_iter().map(|(file, _)| file).collect()
-}
-
 /// Returns all source directories of the plugin in `dir`, including those of its local dependencies.
 pub fn source_dirs(dir: &Path) -> Vec<PathBuf> {
     directories_below(with_local_dependencies(dir), &concerns_sources)
@@ -67,8 +62,17 @@ pub(super) fn files_below(root: &Path, is_wanted: &dyn Fn(&Path) -> bool) -> Vec
 /// Lists `roots` and, recursively, the subdirectories that satisfy `is_wanted`. Each directory appears once,
 /// even if symbolic links lead to it again.
 pub(super) fn directories_below(roots: Vec<PathBuf>, is_wanted: &dyn Fn(&Path) -> bool) -> Vec<PathBuf> {
+    directories_up_to(MAX_DIRECTORIES, roots, is_wanted)
+}
+
+/// Like [`directories_below`], with another limit.
+pub(super) fn directories_up_to(
+    limit: usize,
+    roots: Vec<PathBuf>,
+    is_wanted: &dyn Fn(&Path) -> bool,
+) -> Vec<PathBuf> {
     let (mut pending, mut seen, mut found) = (VecDeque::from(roots), HashSet::new(), Vec::new());
-    while let Some(dir) = pending.pop_front().filter(|_| found.len() < MAX_DIRECTORIES) {
+    while let Some(dir) = pending.pop_front().filter(|_| found.len() < limit) {
         if seen.insert(dunce::canonicalize(&dir).unwrap_or_else(|_| dir.clone())) {
             let entries = fs::read_dir(&dir).into_iter().flatten().flatten();
             let others = entries.filter(|entry| entry.file_type().is_ok_and(|kind| !kind.is_file()));

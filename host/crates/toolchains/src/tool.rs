@@ -4,11 +4,11 @@
 mod losses;
 
 use std::collections::BTreeMap;
-use std::ffi::OsString;
-use std::fmt;
+use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::{Mutex, PoisonError};
+use std::{env, fmt};
 
 use anyhow::{Result, ensure};
 use glomers_protocol::{HOST, diagnostics};
@@ -65,8 +65,8 @@ pub struct Found {
 impl Found {
     /// A command that starts the tool. The caller adds the arguments.
     pub fn command(&self) -> Command {
-        let mut command = Command::new(&self.program);
-        command.args(self.arguments).env("PATH", search_path());
+        let mut command = command(&self.program);
+        command.args(self.arguments);
         command
     }
 
@@ -80,6 +80,23 @@ impl Found {
     pub fn program(&self) -> &Path {
         &self.program
     }
+}
+
+/// A command that looks for no program and no Python module in the working directory, where any file could
+/// replace one. Python before 3.11 ignores `PYTHONSAFEPATH`, so a `-c` script must also clean `sys.path`.
+pub(crate) fn command(program: impl AsRef<OsStr>) -> Command {
+    let here = dunce::canonicalize(".").ok();
+    let modules = absolute_entries("PYTHONPATH").filter(|dir| dunce::canonicalize(dir).ok() != here);
+    let mut command = Command::new(program);
+    command.env("PATH", search_path()).env("PYTHONSAFEPATH", "1");
+    command.env("PYTHONPATH", env::join_paths(modules).unwrap_or_default());
+    command
+}
+
+/// The directories in a variable such as `PATH`, except those that depend on the working directory.
+fn absolute_entries(variable: &str) -> impl Iterator<Item = PathBuf> {
+    let list = env::var_os(variable).unwrap_or_default();
+    Vec::from_iter(env::split_paths(&list)).into_iter().filter(|dir| dir.is_absolute())
 }
 
 /// The error for a missing tool. Its one-line message names the tool and says how to install it.
@@ -171,7 +188,7 @@ impl Tool {
         for step in self.install_steps() {
             let line = shell_line(&step);
             diagnostics::output(&line);
-            let status = crate::subprocess::show(Command::new(&step[0]).args(&step[1..]))?.status;
+            let status = crate::subprocess::show(command(&step[0]).args(&step[1..]))?.status;
             ensure!(status.success(), "`{line}` failed; its messages are above");
         }
         ensure!(self.find().is_some(), "{} was installed but does not run", self.name);
@@ -179,30 +196,21 @@ impl Tool {
     }
 
     fn install_steps(&self) -> Vec<Vec<OsString>> {
-        let place = directory();
-        let words =
-            |words: &[&std::ffi::OsStr]| words.iter().map(|&word| word.to_owned()).collect::<Vec<_>>();
+        let step =
+            |before: &str, last: &OsStr| before.split(' ').map(OsString::from).chain([last.into()]).collect();
         match self.registry {
             Registry::PyPi => {
-                let python = place.join("python");
-                let make = words(&["python3".as_ref(), "-m".as_ref(), "venv".as_ref(), python.as_ref()]);
-                let package = format!("{}=={}", self.package, self.version);
+                let (python, package) =
+                    (directory().join("python"), format!("{}=={}", self.package, self.version));
                 let pip = python.join("bin/pip");
-                let install = words(&[pip.as_ref(), "install".as_ref(), package.as_ref()]);
-                if pip.is_file() { vec![install] } else { vec![make, install] }
+                let make = (!pip.is_file()).then(|| step("python3 -I -m venv", python.as_ref()));
+                make.into_iter().chain([vec![pip.into(), "install".into(), package.into()]]).collect()
             }
             Registry::Npm => {
-                let prefix = place.join("node");
-                let package = format!("{}@{}", self.package, self.version);
-                vec![words(&[
-                    "npm".as_ref(),
-                    "install".as_ref(),
-                    "--no-audit".as_ref(),
-                    "--no-fund".as_ref(),
-                    "--prefix".as_ref(),
-                    prefix.as_ref(),
-                    package.as_ref(),
-                ])]
+                let mut install: Vec<_> =
+                    step("npm install --no-audit --no-fund --prefix", directory().join("node").as_ref());
+                install.push(format!("{}@{}", self.package, self.version).into());
+                vec![install]
             }
             Registry::Own(_) => Vec::new(),
         }
@@ -212,8 +220,12 @@ impl Tool {
         if self.version_arguments.is_empty() {
             return version_of_package(program, self.package);
         }
-        let mut command = Command::new(program);
+        let mut command = command(program);
         command.args(arguments).args(self.version_arguments).stdin(Stdio::null());
+        if self.name == crate::rust::RUSTC.name {
+            // rustup would run the compiler that a `rust-toolchain.toml` names.
+            command.current_dir("/");
+        }
         // Without this setting, `go version` first switches to the toolchain that a `go.mod` names, and fails
         // if it cannot download that toolchain.
         command.env("GOTOOLCHAIN", "local");
@@ -256,9 +268,9 @@ impl Registry {
 /// Where tools are installed: `$GLOMERS_TOOLCHAINS`, or `glomers/toolchains` in the platform's data
 /// directory.
 pub fn directory() -> PathBuf {
-    std::env::var_os("GLOMERS_TOOLCHAINS").map(PathBuf::from).unwrap_or_else(|| {
-        dirs::data_dir().unwrap_or_else(|| PathBuf::from(".")).join("glomers").join("toolchains")
-    })
+    let chosen = env::var_os("GLOMERS_TOOLCHAINS").and_then(|dir| std::path::absolute(dir).ok());
+    chosen
+        .unwrap_or_else(|| dirs::data_dir().unwrap_or_else(|| "/".into()).join("glomers").join("toolchains"))
 }
 
 /// Whether the program `name` exists. `name` is an absolute path, or a name to look up in the host's
@@ -272,10 +284,10 @@ pub fn has_program(name: impl AsRef<Path>) -> bool {
 fn programs(name: impl AsRef<Path>) -> Vec<PathBuf> {
     let mut name = name.as_ref().to_owned();
     if name.extension().is_none() {
-        name.set_extension(std::env::consts::EXE_EXTENSION);
+        name.set_extension(env::consts::EXE_EXTENSION);
     }
     let path = search_path();
-    let found = std::env::split_paths(&path).map(|dir| dir.join(&name));
+    let found = env::split_paths(&path).map(|dir| dir.join(&name));
     found.filter(|path| path.is_file()).collect()
 }
 
@@ -283,8 +295,8 @@ fn programs(name: impl AsRef<Path>) -> Vec<PathBuf> {
 /// by `PATH`.
 fn search_path() -> OsString {
     let installed = [directory().join("python/bin"), directory().join("node/node_modules/.bin")];
-    let path = std::env::var_os("PATH").unwrap_or_default();
-    std::env::join_paths(installed.into_iter().chain(std::env::split_paths(&path))).unwrap_or(path)
+    let all = env::join_paths(installed.into_iter().chain(absolute_entries("PATH")));
+    all.or_else(|_| env::join_paths(absolute_entries("PATH"))).unwrap_or_default()
 }
 
 /// Reads the version of the npm package `package` from its `package.json`, in a directory above `program`.

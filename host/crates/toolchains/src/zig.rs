@@ -34,9 +34,12 @@ pub(super) const COMPILER: Tool = Tool {
     version: "0.17.1",
     also_tried: &[],
     oldest: None,
-    commands: &[&["python3", "-m", "ziglang"], &["zig"]],
+    commands: &[&["python3", "-c", RUN_PACKAGE], &["zig"]],
     version_arguments: &["version"],
 };
+
+/// Does what `python3 -m ziglang` does, but imports nothing from the working directory.
+const RUN_PACKAGE: &str = "import sys; sys.path[:] = filter(None, sys.path); import runpy; runpy.run_module('ziglang', run_name='__main__')";
 
 /// The subdirectories of `guest-sdk` that a Zig plugin needs. It does not need `abi`, which has the C
 /// bindings.

@@ -9,7 +9,7 @@ use glomers_protocol::{HOST, watch};
 use glomers_toolchains::{Purpose, from_here};
 
 use crate::cli::plugin;
-use crate::cli::terminal::{add_caveat, note};
+use crate::cli::terminal::note;
 
 /// Whether a directory is a crate in the `plugins` of this executable's checkout.
 pub(in crate::cli) fn is_source(dir: &Path) -> bool {
@@ -17,12 +17,14 @@ pub(in crate::cli) fn is_source(dir: &Path) -> bool {
     real.is_some_and(|plugins| plugins.ends_with("plugins") && plugins.parent().is_some_and(is_own_checkout))
 }
 
-/// Returns this executable's copy of the plugin in `source`, or else builds it. `source` is a canonical path.
+/// Returns this executable's copy of the plugin in `source`, or builds it if there is none or a source is newer.
+/// `source` is a canonical path.
 pub(in crate::cli) fn first_use(source: &Path) -> Result<PathBuf> {
     let name = source.file_name().unwrap_or_default().to_string_lossy();
     let command = format!("{HOST} build {}", quoted_path(from_here(source)));
-    if let Some(carried) = super::find(&name)? {
-        add_caveat(format!("using this executable's copy of {name}; to use its source, run: {command}"));
+    if let Some(carried) = super::find(&name)?
+        && plugin::staleness(source, &std::env::current_exe()?).is_none()
+    {
         return Ok(carried);
     }
     note(format_args!("building the plugin {name} for its first use"));

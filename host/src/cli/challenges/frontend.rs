@@ -13,8 +13,8 @@ use glomers_simulator::Progress;
 
 use super::interrupt::{FinishedRows, halt_if_signalled};
 use super::output;
-use crate::cli::host_test;
 use crate::cli::terminal::{self, note};
+use crate::cli::{bundled, host_test, plugin};
 
 /// Reports the progress of grading on the terminal. It shows a progress bar until it is dropped.
 pub(super) struct Console {
@@ -80,6 +80,10 @@ impl Frontend for Console {
         let test = host_test::Arguments::from(test);
         let seed = test.seed.map(|seed| format!(" --seed {seed}")).unwrap_or_default();
         format!("{HOST} test {}{seed}{}", test.replay_flags(), test.replay_arguments())
+    }
+
+    fn is_bundled(&self, name: &str) -> bool {
+        plugin::is_name(name) && plugin::locate(name).is_ok_and(|found| bundled::is_at(found.path()))
     }
 
     fn reads_cache(&self) -> bool {

@@ -18,13 +18,13 @@ pub(super) use glomers_toolchains::from_here;
 use serde::{Deserialize, Serialize};
 
 pub(super) use self::missing::known;
-pub(super) use self::resolve::{Rebuild, build, find, find_with, forget_builds};
+pub(super) use self::resolve::{Rebuild, build, find, find_with, forget_builds, staleness};
 pub(super) use self::search::{Location, as_argument, is_name, locate, locate_names};
 #[cfg(unix)]
 pub(super) use self::{
     missing::not_built,
     order::search_from,
-    resolve::{Resolved, as_it_is, resolve},
+    resolve::{Resolved, resolve},
 };
 use super::terminal::with_spinner;
 

@@ -55,6 +55,11 @@ pub(in crate::cli) fn search_from(directories: Vec<PathBuf>) {
     USER_DIRECTORIES.get_or_init(|| directories);
 }
 
+/// Whether this process is a node on standard input and output.
+pub(super) fn is_node() -> bool {
+    USER_DIRECTORIES.get().is_some()
+}
+
 pub(super) fn plugins_dir() -> Option<PathBuf> {
     env::var_os("GLOMERS_PLUGINS").map(PathBuf::from)
 }

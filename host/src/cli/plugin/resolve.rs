@@ -1,18 +1,20 @@
-//! Decides which component a command runs, and remembers it for the verdict. If that is not the compiler's
-//! build of the current sources, the end of the command's output says so.
+//! Decides which component a command runs, and remembers it for the verdict. A name or a directory means the
+//! current sources. An old build runs only if its path or a stored run asks for it.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Result, bail};
+use glomers_campaign::trial::spec::shell::quoted_path;
+use glomers_protocol::HOST;
 use glomers_toolchains::{
-    Build, Freshness, OLD_BUILD, Purpose, canonical, existing_component, from_here, go_plugins_below,
-    source_of, staleness, test_component,
+    Build, Freshness, Purpose, canonical, existing_component, from_here, go_plugins_below, source_of,
+    test_component,
 };
 
 use super::search::{Location, locate};
 use crate::cli::build_log::{self, Builds};
-use crate::cli::terminal::{add_caveat, lock, note_once, with_spinner};
+use crate::cli::terminal::{add_caveat, lock, with_spinner};
 use crate::cli::{bundled, tested};
 
 /// Whether a project that has a component is built again.
@@ -52,14 +54,8 @@ pub(in crate::cli) fn find_with(
     build_log::once(&FOUND, (key.to_owned(), rebuild), || {
         let location = search()?;
         let Resolved { component, caveat } = resolve(&location, rebuild)?;
-        let is_old =
-            caveat.is_some() && component != test_component(&canonical(location.path())?, &component);
-        tested::add(if is_old { &component } else { location.path() });
-        if let Some(text) = caveat {
-            // A hunt can take minutes, so do not wait for its end.
-            text.strip_prefix(OLD_BUILD).map(str::to_owned).into_iter().for_each(note_once);
-            add_caveat(text);
-        }
+        tested::add(if caveat.is_some() && rebuild == Rebuild::Never { &component } else { location.path() });
+        caveat.into_iter().for_each(add_caveat);
         Ok(component)
     })
 }
@@ -107,10 +103,16 @@ pub(in crate::cli) fn build(source: &Path, purpose: Purpose<'_>) -> Result<Resol
 }
 
 /// A component that is not built again.
-pub(in crate::cli) fn as_it_is(source: Option<&Path>, component: &Path) -> Resolved {
-    let caveat = source.and_then(|source| {
-        let source = canonical(source).ok()?;
-        Some(staleness(&source, component, Freshness::of(&source, component).change()?, "to rebuild it, run"))
-    });
-    Resolved { component: component.to_owned(), caveat }
+fn as_it_is(source: Option<&Path>, component: &Path) -> Resolved {
+    let stale = source.and_then(|source| staleness(&canonical(source).ok()?, component));
+    Resolved { component: component.to_owned(), caveat: stale.map(|text| format!("warning: {text}")) }
+}
+
+/// Says why `component` is out of date, if it is, and how to rebuild it. `source` is a canonical path.
+pub(in crate::cli) fn staleness(source: &Path, component: &Path) -> Option<String> {
+    let freshness = Freshness::of(source, component);
+    let edited = freshness.change()?;
+    let relation = if edited.exists() { "is older than" } else { "was built from the deleted file" };
+    let (edited, wasm, source) = (from_here(edited), from_here(component), quoted_path(from_here(source)));
+    Some(format!("{wasm} {relation} {edited}; to rebuild it, run: {HOST} build {source}"))
 }

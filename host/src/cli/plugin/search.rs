@@ -2,19 +2,17 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::Result;
+use anyhow::{Result, bail};
 use glomers_campaign::subject::plugin::is_bare_name;
-use glomers_protocol::HOST;
 use glomers_toolchains::program::is_program;
 use glomers_toolchains::{
     existing_component, from_here, is_project, is_superseded, plugins_at, plugins_named, source_of,
 };
 
 use super::missing::{ambiguous, missing_path, not_built, unknown_name};
-use super::order::{Kind, Place, places};
+use super::order::{Kind, Place, is_node, places};
 use crate::cli::bundled::{self, is_source as is_bundled};
 use crate::cli::program;
-use crate::cli::terminal::{add_caveat, note_once};
 
 /// The result of a search for a plugin.
 pub(in crate::cli) enum Location {
@@ -84,7 +82,8 @@ impl Query<'_> {
         let is_own = |dir: &&PathBuf| !is_bundled(dir) && (is_project(dir) || !is_program(dir));
         let own = Vec::from_iter(nearby.iter().filter(is_own).cloned());
         if !own.is_empty() {
-            return self.choose(own, file.filter(|_| !is_bundled(&nearby[0])));
+            return self
+                .choose(own, file.filter(|it| !is_bundled(&nearby[0]) && !is_superseded(it, &nearby[0])));
         }
         // A bundled plugin, a program or a leftover file must not hide a plugin further down.
         let deeper = match repository {
@@ -101,13 +100,10 @@ impl Query<'_> {
                 Ok(Some(Location::Named { source: source.clone(), component }))
             }
             (None, None, Some(dir)) => program::refuse_as_plugin(from_here(dir).as_ref()).map(|()| None),
-            (None, Some(file), _) if is_project(&place.dir) => {
-                add_caveat(format!(
-                    "warning: {} is not rebuilt: its project has another name",
-                    from_here(&file)
-                ));
-                Ok(Some(Location::File(file)))
-            }
+            (None, Some(file), _) if is_project(&place.dir) => bail!(
+                "{0} is not rebuilt, because its project has another name; pass the project's directory, or {0}",
+                from_here(&file)
+            ),
             (None, file, _) => Ok(file.map(Location::File)),
         }
     }
@@ -145,14 +141,9 @@ fn locate_path(plugin: &str) -> Result<Location> {
         {
             break;
         } else if *kind == Kind::AboveExecutable {
-            // If the user has a `plugins` directory, a missing file in it must be an error.
-            if path.starts_with("plugins") && tried[0].parent().is_some_and(Path::is_dir) {
+            // Only a node may not know the user's directory. If that has `plugins`, a missing file in it is an error.
+            if !is_node() || path.starts_with("plugins") && tried[0].parent().is_some_and(Path::is_dir) {
                 break;
-            } else if candidate.is_file() {
-                let file = candidate.display();
-                note_once(format!(
-                    "there is no {plugin} here, so using {file}, which is above the {HOST} executable"
-                ));
             }
         } else if is_project(&candidate) {
             return Ok(Location::Directory(candidate));

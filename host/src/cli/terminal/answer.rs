@@ -51,12 +51,6 @@ pub(in crate::cli) fn add_caveat(text: String) {
     lock(&CAVEATS).entry(text).or_default();
 }
 
-/// Removes the caveats, for a command that has no answer.
-#[cfg(unix)]
-pub(in crate::cli) fn take_caveats() -> impl Iterator<Item = String> {
-    std::mem::take(&mut *lock(&CAVEATS)).into_keys()
-}
-
 pub(super) fn forget() {
     *lock(&ANSWER) = None;
 }

@@ -30,10 +30,10 @@ use glomers_protocol::{HOST, printable};
 use terminal_size::terminal_size_of;
 
 pub(super) use self::answer::{add_caveat, mark_answer, print_next_steps, repeat_answer, set_next_step};
+#[cfg(unix)]
+pub(super) use self::commands::runnable;
 pub(super) use self::progress::{Progress, end_progress, show_compilation, shows_progress, with_spinner};
 pub(super) use self::table::{Cell, Table, Tone};
-#[cfg(unix)]
-pub(super) use self::{answer::take_caveats, commands::runnable};
 
 /// Whether standard input is a terminal.
 pub(super) fn has_keyboard() -> bool {

@@ -95,7 +95,10 @@ fn the_version_of_go_is_blamed_only_if_the_sources_stayed_the_same() {
             project.wrap("go", &script.replace("SAVE", save));
             project.write("edit.go", &format!("package main // {save}"));
             let text = project.run("--program .");
-            assert!(text.contains("served") && text.contains("stock runtime") == is_blamed, "{text}");
+            assert!(
+                text.contains("served") != is_blamed && text.contains("patch does not apply") == is_blamed,
+                "{text}"
+            );
         }
     });
 }

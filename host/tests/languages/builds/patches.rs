@@ -90,7 +90,7 @@ fn changed_timers_in_go_are_reported() {
 
 #[test]
 #[ignore = "suite: js"]
-fn changed_helpers_of_esbuild_are_reported_even_for_a_cached_build() {
+fn changed_helpers_of_esbuild_are_refused_even_for_a_cached_build() {
     with_language("js", |_| {
         let project = template("js");
         project.write("plugin.js", "globalThis.kept = [async function* () {}, async () => {}];");
@@ -102,7 +102,8 @@ fn changed_helpers_of_esbuild_are_reported_even_for_a_cached_build() {
         fi"#;
         project.wrap("esbuild", script);
         for _ in 0..2 {
-            assert_warns(&project, &["`finally`", "async functions are slower"]);
+            let (is_built, lines) = run(&project, "build");
+            assert!(!is_built && lines.concat().contains("`finally`"), "{lines:?}");
         }
     });
 }

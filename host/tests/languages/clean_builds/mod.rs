@@ -1,5 +1,5 @@
 //! Generates repositories and sequences of changes. After each change, a test must run the same code as a clean
-//! build of a copy. If that copy does not build, the test must fail too, or say that it ran an old build.
+//! build of a copy. If that copy does not build, the test must fail too.
 //!
 //! `GLOMERS_TEST_SEEDS=3,4` runs other seeds.
 
@@ -26,8 +26,7 @@ fn check(language: &'static str, sources: &'static Sources, is_plugin: bool, see
                 let context =
                     format!("seed {seed}, after {:?}:\n{tested}\nthe copy:\n{clean}", &changes[..step]);
                 assert_eq!(code_in(&clean).is_none(), change == Change::Break, "{context}");
-                let admits = code_in(&clean).is_none() && tested.contains("this used an old build");
-                assert!(code_in(&tested) == code_in(&clean) || admits, "{context}");
+                assert_eq!(code_in(&tested), code_in(&clean), "{context}");
                 versions.insert(code_in(&clean).map(str::to_owned));
             }
             assert!(versions.len() >= changes.len() - 2, "too few changes had an effect: {versions:?}");

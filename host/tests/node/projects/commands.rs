@@ -7,7 +7,7 @@ use glomers_test_support::process::output;
 use super::{Repository, source};
 
 pub const TEST: &str = "test -w echo --time-limit 1 --rate 10 --seed 1 --no-report";
-const OLD_BUILD: &str = "this used an old build: plugins/echo.wasm is older than src/lib.rs";
+const OLD_BUILD: &str = "warning: plugins/echo.wasm is older than src/lib.rs";
 
 /// A plugin that fails the workload `echo`.
 pub const WRONG: &str = "unique-ids";
@@ -31,7 +31,7 @@ fn a_name_or_a_directory_is_built_once_by_each_test() {
         );
         repository.save("echo");
         for (status, text) in [test(), test()] {
-            assert!(status == 0 && !text.contains("old build"), "{plugin} in {directory}: {text}");
+            assert!(status == 0 && !text.contains("older"), "{plugin} in {directory}: {text}");
         }
         assert_eq!(repository.builds(), 3);
     }
@@ -111,25 +111,28 @@ fn a_component_is_used_as_it_is_and_the_last_line_says_if_it_is_stale() {
 }
 
 #[test]
-fn without_the_toolchain_the_existing_build_runs_and_the_verdict_says_if_it_is_stale() {
+fn without_the_toolchain_only_a_build_that_is_known_to_be_current_runs() {
     let repository = Repository::new("echo");
-    let test = |plugin: &str| {
-        let mut host = repository.host("echo", &format!("{TEST} --plugin {plugin}"));
-        let run = output(host.env("PATH", "/nonexistent").env_remove("CARGO"));
-        (run.status.success(), String::from_utf8(run.stdout).unwrap())
+    let commands = [TEST, "challenges 1", "inspect", "--watch"]
+        .map(|it| if it == "inspect" { it.to_owned() } else { format!("{it} --plugin") });
+    let passes = |command: &str, plugin: &str, cache: Option<&str>| {
+        let mut host = repository.host("echo", &format!("{command} {plugin}"));
+        host.envs(cache.map(|name| ("GLOMERS_CACHE", repository.path(name))));
+        output(host.env("PATH", "/nonexistent").env_remove("CARGO")).status.success()
     };
-    assert!(!test(".").0);
-    repository.run("echo", "build");
-    for is_stale in [false, true] {
-        for (has_passed, verdict) in [test("."), test("echo")] {
-            let last = verdict.lines().last().unwrap_or_default();
-            assert!(
-                has_passed && (last.contains(OLD_BUILD) && last.contains("install Rust")) == is_stale,
-                "{verdict}"
-            );
+    let assert_all = |expected: bool| {
+        for (command, plugin) in commands.iter().flat_map(|it| [(it, "."), (it, "echo")]) {
+            assert_eq!(passes(command, plugin, None), expected, "{command} {plugin}");
         }
-        repository.save(WRONG);
-    }
+    };
+    assert_all(false);
+    repository.run("echo", "build");
+    assert_all(true);
+    assert!(!passes(&commands[0], ".", Some("empty-cache")), "no record says which sources were built");
+    repository.save(WRONG);
+    repository.backdate();
+    assert_all(false);
+    assert!(passes(&commands[0], "plugins/echo.wasm", None));
 }
 
 #[test]
@@ -184,6 +187,7 @@ fn the_test_of_a_pinned_command_runs_its_build_first() {
         repository.write("native/source", &source);
         let (status, text) = test();
         assert_eq!(status == 0, is_valid, "{text}");
+        assert!(text.contains("host.toml runs `cp source built`, and then `sh built`"), "{text}");
     }
     std::fs::remove_file(repository.path("native/source")).unwrap();
     let (status, text) = test();

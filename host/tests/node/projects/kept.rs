@@ -44,23 +44,19 @@ fn a_setting_changes_the_tested_code_but_not_the_component_of_a_watching_node() 
 }
 
 #[test]
-fn after_a_failure_without_an_edit_the_component_runs_and_the_verdict_says_why() {
-    let repository = Repository::built("echo");
-    let (status, text) = repository.test_with_setting("missing");
-    let last = text.lines().last().unwrap();
-    assert!(status == 0 && last.contains("old build") && last.contains("error: unknown"), "{text}");
-    repository.save(WRONG);
-    assert_eq!(repository.test_with_setting("missing").0, 254);
+fn a_setting_that_breaks_the_build_fails_the_test() {
+    let (status, text) = Repository::built("echo").test_with_setting("missing");
+    assert!(status == 254 && text.contains("error: unknown"), "{text}");
 }
 
 #[test]
-fn a_component_that_was_copied_in_stays_until_an_edit() {
+fn a_component_that_was_copied_in_stays_but_is_not_tested_in_place_of_the_sources() {
     let repository = Repository::built(WRONG);
     fs::copy(plugin("echo"), repository.path("echo/plugins/echo.wasm")).unwrap();
-    for (value, expected, caveat) in [("echo", 0, "is not the latest build"), (".", 1, "was copied in")] {
+    for value in ["echo", "."] {
         let (status, text) = repository.run("echo", &format!("{TEST} --plugin {value}"));
         assert!(
-            status == expected && text.contains(caveat) && repository.component() == component("echo"),
+            status == 1 && text.contains("was copied in") && repository.component() == component("echo"),
             "{text}"
         );
     }

@@ -1,7 +1,8 @@
-//! `--plugin` with a project of the user's: every command runs the code that the user has just written, or says that it does
-//! not. A script stands in for Cargo, and a project's source names the component that its build produces.
+//! `--plugin` with a project of the user's: every command runs the code that the user has just written, or fails.
+//! A script stands in for Cargo, and a project's source names the component that its build produces.
 
 mod commands;
+mod grading;
 mod kept;
 mod names;
 mod nodes;

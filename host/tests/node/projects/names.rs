@@ -54,13 +54,16 @@ fn a_name_means_the_nearest_plugin_of_the_repository_and_the_verdict_names_it() 
 }
 
 #[test]
-fn the_former_name_of_a_plugin_gets_a_warning() {
+fn the_former_name_of_a_plugin_is_refused() {
     let repository = Repository::built("echo");
     repository.write("echo/Cargo.toml", "[package]\nname = 'parrot'\n[lib]\ncrate-type = ['cdylib']");
     repository.rename("echo", "parrot");
     for name in ["echo", "parrot"] {
         let (status, text) = repository.run("parrot", &format!("{TEST} --plugin {name}"));
-        assert!(status == 0 && text.contains("is not rebuilt") == (name == "echo"), "{text}");
+        assert!(
+            if name == "echo" { status == 254 && text.contains("is not rebuilt") } else { status == 0 },
+            "{text}"
+        );
     }
 }
 
@@ -100,6 +103,28 @@ fn no_two_directories_share_a_component_and_none_is_outside_the_repository() {
             place.path(root).join("plugins"),
             "{dir}"
         );
+    }
+}
+
+#[test]
+fn worktrees_in_a_folder_called_plugins_leave_its_files_alone() {
+    let place = Repository::new("echo");
+    place.write("plugins/main.wasm", "unrelated");
+    place.write("plugins/main/.git", "gitdir: ../../.git/worktrees/main");
+    place.write("plugins/main/plugin.js", "");
+    assert_eq!(glomers_toolchains::existing_component(&place.path("plugins/main")), None);
+}
+
+#[test]
+fn a_build_follows_no_link_out_of_its_repository() {
+    for (target, is_inside) in [("outside", false), ("echo/inside", true)] {
+        let repository = Repository::new("echo");
+        repository.write("echo/.git/HEAD", "");
+        repository.write(&format!("{target}/echo.wasm"), "unrelated");
+        std::os::unix::fs::symlink(repository.path(target), repository.path("echo/plugins")).unwrap();
+        let (status, text) = repository.run("echo", "build");
+        let is_kept = fs::read(repository.path(target).join("echo.wasm")).unwrap() == b"unrelated";
+        assert_eq!((status == 0, is_kept), (is_inside, !is_inside), "{text}");
     }
 }
 

@@ -110,7 +110,7 @@ fn host_test_passes_its_directory_to_a_wrapper() {
 }
 
 #[test]
-fn a_node_warns_of_a_stale_name_or_file_and_builds_a_directory() {
+fn a_node_refuses_a_stale_name_warns_of_a_stale_file_and_builds_a_directory() {
     let repository = Repository::built("echo");
     let log = |plugin: &str| {
         initialised(&mut repository.host("echo", &format!("--plugin {plugin}"))).finish().stderr
@@ -118,12 +118,10 @@ fn a_node_warns_of_a_stale_name_or_file_and_builds_a_directory() {
     assert!(!log("echo").contains("older"));
     repository.save("unique-ids");
     let project = repository.path("echo").display().to_string();
-    let warning = format!(
-        "is older than {project}/src/lib.rs, so it may lack your latest changes; to rebuild it, run: host build {project}\n"
-    );
-    for plugin in ["echo", "plugins/echo.wasm"] {
-        assert!(log(plugin).contains(&warning), "{}", log(plugin));
-    }
+    let problem = format!("is older than {project}/src/lib.rs; to rebuild it, run: host build {project}\n");
+    let refused = start(&mut repository.host("echo", "--plugin echo")).wait();
+    assert!(!refused.status.success() && refused.stderr.contains(&problem), "{}", refused.stderr);
+    assert!(log("plugins/echo.wasm").contains(&problem));
     assert_eq!(repository.builds(), 1);
     assert!(!log(".").contains("older") && repository.builds() == 2);
 }

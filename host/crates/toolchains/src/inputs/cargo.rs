@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use anyhow::Result;
 
 use super::{Inputs, dep_info};
+use crate::cargo_configuration::with_includes;
 
 /// Lists the inputs of `artefact` from the `.d` file that Cargo wrote next to it. `root` is the directory of
 /// the Cargo workspace. If that workspace is a copy of the user's project, `original` maps each path in the
@@ -30,7 +31,7 @@ pub(crate) fn of(artefact: &Path, root: &Path, original: impl Fn(&Path) -> PathB
     let settings = configured.flat_map(|directory| names.map(|name| directory.join(name)));
     let optional = [names[0], "Cargo.lock"].map(|name| root.join(name));
     manifests
-        .chain(settings.filter(|file| file.is_file()))
+        .chain(settings.filter(|file| file.is_file()).flat_map(with_includes))
         .chain(optional)
         .for_each(|file| inputs.add(&file));
     // Exclude Cargo's target directory, which holds the output of build scripts. It is the parent of the

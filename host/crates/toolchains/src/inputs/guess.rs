@@ -23,7 +23,7 @@ impl Inputs {
     }
 
     /// The files that a compiler's messages mention. They may be missing, or outside `directory`.
-    pub(crate) fn mentioned(messages: &str, directory: &Path) -> Inputs {
+    fn mentioned(messages: &str, directory: &Path) -> Inputs {
         let parts = messages.split(['`', '"', '\'', ':', '\n']);
         let parts = parts.map(|part| part.trim_start_matches([' ', '-', '>']));
         let paths = parts.filter(|part| Path::new(part).extension().is_some());

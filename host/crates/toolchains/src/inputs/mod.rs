@@ -232,7 +232,7 @@ pub(super) fn hash(file: &Path) -> Option<String> {
 }
 
 /// Resolves the links and `..` components of a path, except for its last component.
-fn with_real_directory(path: &Path) -> PathBuf {
+pub(super) fn with_real_directory(path: &Path) -> PathBuf {
     let real = || Some(dunce::canonicalize(path.parent()?).ok()?.join(path.file_name()?));
     real().unwrap_or_else(|| path.to_owned())
 }

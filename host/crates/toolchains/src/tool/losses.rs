@@ -31,6 +31,12 @@ impl Tool {
         Some(format!("{problem}. {remedy}"))
     }
 
+    /// Fails if there are `losses`. They come from patches without which a program would behave wrongly.
+    pub(crate) fn refuse_losses(&self, version: &str, losses: &[&str]) -> anyhow::Result<()> {
+        let problem = self.describe_losses(version, losses, "").filter(|_| !losses.is_empty());
+        problem.map_or(Ok(()), |text| Err(anyhow::Error::msg(text)))
+    }
+
     /// Reports the result of [`Tool::describe_losses`] as a warning.
     pub(crate) fn warn_of_losses(&self, version: &str, losses: &[&str], risk: &str) {
         if let Some(text) = self.describe_losses(version, losses, risk) {

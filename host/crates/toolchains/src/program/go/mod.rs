@@ -186,15 +186,6 @@ fn untested_note(version: &str) -> Option<String> {
     })
 }
 
-fn stock_runtime_note(version: &str) -> String {
-    format!(
-        "the simulator's runtime patch does not apply to {version}, so the stock runtime is used. Goroutines run in the same order \
-         for every seed, so hunts miss races between them; busy `select` loops and signal.Notify stop the \
-         simulation; os.Getpid is equal on all nodes; and a socket fails like a refused connection. Go {} supports the patch",
-        COMPILER.version
-    )
-}
-
 impl Build {
     fn new(directory: &Path) -> Result<Build> {
         let go =
@@ -350,6 +341,14 @@ impl Build {
                 }
             };
             match result {
+                // Go's own runtime hides races between goroutines, and makes every socket fail.
+                Ok(()) if !has_overlay => {
+                    let (found, tested) = (&environment.goversion, COMPILER.version);
+                    let cause = format!(
+                        "the simulator's runtime patch does not apply to {found}; Go {tested} supports it"
+                    );
+                    bail!(Unsupported { cause, native: self.native() });
+                }
                 Ok(()) => {
                     let mut inputs =
                         inputs::go::of(&mut self.invocation("list", attempt, &substitutes), &self.targets)?;
@@ -370,11 +369,8 @@ impl Build {
                         "{} is a library, not a `main` package",
                         shown(source)
                     );
-                    let notes = match has_overlay {
-                        true => partial_patch_note(&environment.goversion, &patch.losses)
-                            .or_else(|| untested_note(&environment.goversion)),
-                        false => Some(stock_runtime_note(&environment.goversion)),
-                    };
+                    let notes = partial_patch_note(&environment.goversion, &patch.losses)
+                        .or_else(|| untested_note(&environment.goversion));
                     return Ok(Module { wasm, native: self.native(), notes: Vec::from_iter(notes) });
                 }
                 // Give up. This program needs packages that were translated from Linux to WASI, and the
@@ -486,9 +482,7 @@ impl Build {
         if let Some(tag) = tags.iter().find(|tag| !is_valid(tag)) {
             bail!("{tag:?} is not a Go build tag; use letters, digits, `_` and `.`");
         }
-        let mut flags = environment.goflags.split_whitespace().rev();
-        let configured = flags.find_map(|flag| flag.trim_start_matches('-').strip_prefix("tags="));
-        let configured = configured.unwrap_or_default().split(',').filter(|tag| !tag.is_empty());
+        let configured = crate::go::tags_in(&environment.goflags);
         self.tags = configured.map(str::to_owned).chain(tags.iter().cloned()).collect();
         if !tags.is_empty() {
             self.variables

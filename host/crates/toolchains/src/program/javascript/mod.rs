@@ -115,9 +115,10 @@ pub(super) fn build(source: &Path, model: ProcessModel) -> Result<Program> {
         }
         None => script::native("node", &[&file]),
     };
+    ESBUILD.refuse_losses(&esbuild.version, &bundle.losses)?;
     let engine_loss = engine::loss(&componentize);
     let notes = [
-        ESBUILD.describe_losses(&esbuild.version, &bundle.losses, ESBUILD_RISK),
+        ESBUILD.describe_losses(&esbuild.version, &[], ESBUILD_RISK),
         COMPONENTIZE.describe_losses(
             &componentize.version,
             engine_loss.as_slice(),

@@ -21,13 +21,14 @@ use super::{
 };
 use crate::backdating::Backdating;
 use crate::build_directory::BuildDirectory;
-use crate::cargo::{cargo, package_name, profile};
+use crate::cargo::{cargo, package_name};
 use crate::cargo_metadata::{Metadata, Package, Target};
 use crate::cargo_mirror::Mirror;
-use crate::compiler::{SourceError, is_final, unless_unchanged};
+use crate::compiler::{SourceError, unless_unchanged};
 use crate::files::{update, with_extension};
 use crate::inputs::{self, Inputs, dep_info};
 use crate::instrumentation::{self, Probes};
+use crate::profile::user_setting;
 use crate::rust::add_target;
 use crate::rustflags::{self, Rustflags};
 use crate::subprocess::run;
@@ -124,27 +125,11 @@ pub(super) fn build(
     let root = &metadata.workspace_root;
     let cache = BuildDirectory::open(&if probes.is_some() { root.join("coverage") } else { root.clone() })?;
     let products = [cache.path.join("target"), Mirror::empty(&cache.path).path(&root.join("Cargo.lock"))];
-    let mut build = |features: Option<&[String]>| {
-        let features = features::flags(package, target, features)?;
-        let executable = Executable { source, metadata: &metadata, package, target, features };
-        integrity::guard(&cache.path.join("target.sum"), &products, || {
-            build_target(&executable, &cache, model, probes.as_deref_mut())
-        })
-    };
-    match build(variant.features.as_deref()) {
-        // Retry without the default features, because one of them may conflict with a feature that the target
-        // requires.
-        Err(error)
-            if variant.features.is_none()
-                && !target.required_features.is_empty()
-                && package.features.contains_key("default")
-                && !error.is::<Unsupported>()
-                && !is_final(&error) =>
-        {
-            build(Some(&[])).map_err(|_| error)
-        }
-        result => result,
-    }
+    let features = features::flags(package, target, variant.features.as_deref())?;
+    let executable = Executable { source, metadata: &metadata, package, target, features };
+    integrity::guard(&cache.path.join("target.sum"), &products, || {
+        build_target(&executable, &cache, model, probes.as_deref_mut())
+    })
 }
 
 /// The Cargo binary or example that the user's path `source` selects.
@@ -206,7 +191,7 @@ fn build_target(
         project.flags =
             Some(Rustflags::of_project(package_directory, TARGET)?.without(IGNORED_FLAGS).with(FLAGS));
         if properties(model).checks_integer_overflow
-            && profile(root, "release").is_none_or(|release| release.get("overflow-checks").is_none())
+            && user_setting(root, package_directory, "release", "overflow-checks").is_none()
         {
             project.settings.extend(OVERFLOW_CHECKS.map(str::to_owned));
         }
@@ -215,9 +200,8 @@ fn build_target(
     project.update_tokio()?;
     let packages = if patches::are_enabled(model) { project.dependencies(&features)? } else { Vec::new() };
     let patched = patches::apply(&packages, model, &cache.path)?;
-    project.settings.extend(patched.settings);
-    let mut notes = patched.notes;
-    notes.extend(gaps::version_note(&project.directory)?);
+    project.settings.extend_from_slice(&patched.settings);
+    let mut notes = Vec::from_iter(gaps::version_note(&project.directory)?);
     let wasm = match probes {
         Some(probes) => {
             let mut build = instrumentation::rust::Build::new(&cache.path, TARGET, probes);
@@ -248,6 +232,9 @@ fn build_target(
             }
         },
     };
+    if let Some(cause) = patched.obstacle_in(&wasm).cloned() {
+        return Err(Unsupported { cause, native }.into());
+    }
     let versions =
         tokio_version(root).zip(tokio_version(&project.root)).filter(|(locked, used)| locked != used);
     let note = versions.map(|((_, locked), (_, used))| {

@@ -19,11 +19,12 @@ const CRATES_IO: &str = "registry+https://github.com/rust-lang/crates.io-index";
 /// A change to one file of a crate.
 struct Patch {
     package: &'static str,
-    file: &'static str,
-    /// The text that identifies the code to patch. The patch applies only if `file` contains this text.
+    /// The file's path in each version of the crate.
+    files: &'static [&'static str],
+    /// The text that identifies the code to patch. The patch applies only if the file contains this text.
     marker: &'static str,
     edit: Edit,
-    /// A description of the failure that the patch prevents. The host shows it in a warning if the patch
+    /// A description of the failure that the patch prevents. The host refuses the program with it if the patch
     /// cannot be applied.
     loss: &'static str,
     /// Tests whether the patch is enabled, given the properties of one version of the process simulation. A
@@ -46,7 +47,7 @@ const PATCHES: [Patch; 4] = [
     // `parking_lot_core` panics when a thread must wait. `parking_lot` and `dashmap` depend on it.
     Patch {
         package: "parking_lot_core",
-        file: "src/thread_parker/wasm.rs",
+        files: &["src/thread_parker/wasm.rs"],
         marker: "Parking not supported",
         edit: Edit::ReplaceFile(include_str!("parker.rs.txt")),
         loss: "a thread that waits for a lock may panic",
@@ -56,7 +57,7 @@ const PATCHES: [Patch; 4] = [
     // even if input arrives earlier.
     Patch {
         package: "tokio",
-        file: "src/runtime/park.rs",
+        files: &["src/runtime/park.rs"],
         loss: "input may not wake a runtime that waits for a timer",
         marker: IS_WASM,
         edit: Edit::ReplaceMarker(NEVER),
@@ -66,7 +67,7 @@ const PATCHES: [Patch; 4] = [
     // thread.
     Patch {
         package: "blocking",
-        file: "src/lib.rs",
+        files: &["src/lib.rs"],
         loss: "its thread pool may panic",
         marker: IS_WASM,
         edit: Edit::ReplaceMarker(NEVER),
@@ -76,7 +77,7 @@ const PATCHES: [Patch; 4] = [
     // draw the same numbers.
     Patch {
         package: "fastrand",
-        file: "src/global_rng.rs",
+        files: &["src/global_rng.rs", "src/lib.rs"],
         loss: "all nodes may draw the same random numbers",
         marker: "DefaultHasher::new()",
         edit: Edit::ReplaceMarker(
@@ -91,8 +92,21 @@ const PATCHES: [Patch; 4] = [
 pub(super) struct Patched {
     /// The Cargo `--config` values that replace the original crates with the patched copies.
     pub settings: Vec<String>,
-    /// A warning for each crate to which the patch could not be applied.
-    pub notes: Vec<String>,
+    /// The name of each crate to which its patch could not be applied, and the consequence.
+    pub misfits: Vec<(&'static str, String)>,
+}
+
+impl Patched {
+    /// Why `wasm` cannot be simulated, if it has a function of a crate that lacks its patch.
+    pub fn obstacle_in(&self, wasm: &[u8]) -> Option<&String> {
+        // A symbol has each name after its length, or else before `::`.
+        let is_linked = |name: &str| {
+            [format!("{}{name}", name.len()), format!("{name}::")]
+                .iter()
+                .any(|it| memchr::memmem::find(wasm, it.as_bytes()).is_some())
+        };
+        self.misfits.iter().find(|(name, _)| is_linked(name)).map(|(_, cause)| cause)
+    }
 }
 
 /// Whether any crate patch is enabled for `model`, the version of the process simulation.
@@ -107,24 +121,18 @@ pub(super) fn apply(packages: &[Package], model: ProcessModel, cache: &Path) -> 
         let Patch { package: name, loss, .. } = *patch;
         for package in packages.iter().filter(|package| package.name == name) {
             let original = package.manifest_path.with_file_name("");
-            let Some(text) = patch.edited_file(&original) else {
-                patched.notes.push(format!(
-                    "the simulator's patch does not fit {name} {}: {loss}; confirm a failure with --bin",
-                    package.version
-                ));
+            let is_published = package.source.as_deref() == Some(CRATES_IO);
+            let Some((file, text)) = patch.edited_file(&original).filter(|_| is_published) else {
+                let origin = if is_published { "" } else { ", which is not from crates.io" };
+                let cause =
+                    format!("the simulator's patch does not fit {name} {}{origin}: {loss}", package.version);
+                patched.misfits.push((name, cause));
                 continue;
             };
-            if package.source.as_deref() != Some(CRATES_IO) {
-                patched.notes.push(format!(
-                    "{name} does not come from crates.io, so the host cannot patch it for the simulator: \
-                     {loss}; confirm a failure with --bin"
-                ));
-                continue;
-            }
             let key = format!("{name}-{}", package.version.replace(['.', '+'], "-"));
             let copy = cache.join("patches").join(&key);
-            copy_except(&original, &copy, Path::new(patch.file))?;
-            update(&copy.join(patch.file), text.as_bytes())?;
+            copy_except(&original, &copy, Path::new(file))?;
+            update(&copy.join(file), text.as_bytes())?;
             let path = toml::Value::from(&*copy.to_string_lossy());
             patched.settings.extend([
                 format!("patch.crates-io.{key}.path={path}"),
@@ -136,13 +144,15 @@ pub(super) fn apply(packages: &[Package], model: ProcessModel, cache: &Path) -> 
 }
 
 impl Patch {
-    /// Returns the patched contents of `self.file` in the crate at `directory`. Returns `None` if the file is
-    /// unreadable or does not contain `self.marker`.
-    fn edited_file(&self, directory: &Path) -> Option<String> {
-        let text = fs::read_to_string(directory.join(self.file)).ok()?;
-        text.contains(self.marker).then(|| match self.edit {
-            Edit::ReplaceFile(contents) => contents.to_owned(),
-            Edit::ReplaceMarker(replacement) => text.replace(self.marker, replacement),
+    /// Returns the first of `self.files` in the crate at `directory` that contains `self.marker`, with its
+    /// patched contents.
+    fn edited_file(&self, directory: &Path) -> Option<(&'static str, String)> {
+        self.files.iter().find_map(|file| {
+            let text = fs::read_to_string(directory.join(file)).ok()?;
+            text.contains(self.marker).then(|| match self.edit {
+                Edit::ReplaceFile(contents) => (*file, contents.to_owned()),
+                Edit::ReplaceMarker(replacement) => (*file, text.replace(self.marker, replacement)),
+            })
         })
     }
 }
@@ -168,13 +178,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_crate_gets_either_its_patch_or_a_note_with_the_loss() {
+    fn a_crate_gets_either_its_patch_or_refuses_the_programs_that_link_it() {
         for patch in &PATCHES {
             for (file, text, source, fits) in [
-                (patch.file, patch.marker, Some(CRATES_IO), true),
-                (patch.file, &patch.marker.to_uppercase(), Some(CRATES_IO), false),
+                (patch.files[0], patch.marker, Some(CRATES_IO), true),
+                (patch.files[0], &patch.marker.to_uppercase(), Some(CRATES_IO), false),
                 ("src/moved.rs", patch.marker, Some(CRATES_IO), false),
-                (patch.file, patch.marker, None, false),
+                (patch.files[0], patch.marker, None, false),
             ] {
                 let dir = tempfile::tempdir().unwrap();
                 update(&dir.path().join("crate").join(file), text.as_bytes()).unwrap();
@@ -183,9 +193,12 @@ mod tests {
                     "manifest_path": dir.path().join("crate/Cargo.toml"),
                 });
                 let packages = [serde_json::from_value(package).unwrap()];
-                let Patched { settings, notes } = apply(&packages, ProcessModel::LATEST, dir.path()).unwrap();
-                assert_eq!((settings.is_empty(), notes.len()), (!fits, usize::from(!fits)), "{file}: {text}");
-                assert!(notes.iter().all(|note| note.contains(patch.loss)));
+                let patched = apply(&packages, ProcessModel::LATEST, dir.path()).unwrap();
+                let symbol = format!("_ZN{}{}3new", patch.package.len(), patch.package);
+                let is_refused =
+                    patched.obstacle_in(symbol.as_bytes()).is_some_and(|it| it.contains(patch.loss));
+                assert_eq!((patched.settings.is_empty(), is_refused), (!fits, !fits), "{file}: {text}");
+                assert_eq!(patched.obstacle_in(b"_ZN4node4main"), None);
             }
         }
     }
