@@ -1,6 +1,7 @@
 //! What a node writes to its disk, and what is left of it when the process is gone.
 
 use std::fs;
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -55,6 +56,47 @@ fn what_was_synced_is_there_after_the_end_of_the_process() {
     second.script(&format!(r#"{{"do":"disk_scan","start":"","end":null,"limit":9}},{}"#, read("b")));
     second.expect_told(r#"{"keys":["a","b"]}"#);
     second.expect_told(r#"{"read":"b","found":"2"}"#);
+}
+
+/// A node that has synced one write.
+fn node_after_sync(data: &Path) -> Node {
+    let mut node = node(data, &[]);
+    node.script(&format!("{},{SYNC}", write("a", "1")));
+    node.expect_told(r#"{"call":1}"#);
+    node.expect_told(r#"{"answered":1,"body":"null"}"#);
+    node
+}
+
+#[test]
+fn only_its_owner_can_read_a_new_or_an_older_file() {
+    let data = tempfile::tempdir().unwrap();
+    for _ in 0..2 {
+        killed(node_after_sync(data.path()));
+        assert_eq!(fs::metadata(file(data.path())).unwrap().permissions().mode() & 0o777, 0o600);
+        fs::set_permissions(file(data.path()), PermissionsExt::from_mode(0o664)).unwrap();
+    }
+}
+
+#[test]
+fn no_sync_completes_after_the_file_is_removed_or_replaced() {
+    let damages: [fn(&Path, &Path) -> std::io::Result<()>; 3] = [
+        |file, _| fs::remove_file(file),
+        |file, older| fs::rename(older, file),
+        |file, older| fs::copy(older, file).map(drop),
+    ];
+    for damage in damages {
+        let data = tempfile::tempdir().unwrap();
+        let (mut node, older) = (node_after_sync(data.path()), data.path().join("older"));
+        fs::copy(file(data.path()), &older).unwrap();
+        node.script(&format!("{},{SYNC}", write("b", "2")));
+        node.expect_told(r#"{"call":2}"#);
+        node.expect_told(r#"{"answered":2,"body":"null"}"#);
+        damage(&file(data.path()), &older).unwrap();
+        node.script(SYNC);
+        let ending = node.wait();
+        assert!(ending.stderr.contains("disk.redb was removed or replaced"), "{}", ending.stderr);
+        assert!(!ending.status.success() && !ending.stdout.concat().contains("answered"));
+    }
 }
 
 #[test]

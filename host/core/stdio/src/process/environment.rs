@@ -21,6 +21,7 @@ pub struct Process {
     log: Log,
     data: Data,
     disk: Option<NodeDisk>,
+    allows_memory_disk: bool,
 }
 
 /// The options of the log on standard error.
@@ -58,7 +59,13 @@ enum NodeDisk {
 
 impl Process {
     pub(super) fn new(log: Log, data: Data) -> Process {
-        Process { started: Instant::now(), log, data, disk: None }
+        Process { started: Instant::now(), log, data, disk: None, allows_memory_disk: true }
+    }
+
+    /// Makes the plugin's first use of the disk fail, unless there is a data directory. Its imports cannot
+    /// decide that, because most SDKs always import the interface.
+    pub fn forbid_memory_disk(&mut self) {
+        self.allows_memory_disk = false;
     }
 
     /// The time at which the node's clock was zero.
@@ -113,6 +120,9 @@ impl Environment for Process {
         if self.disk.is_none() {
             let Data { directory, limits } = &self.data;
             self.disk = Some(match directory {
+                None if !self.allows_memory_disk => {
+                    return Err("its plugin uses one, so start it with --data DIR".to_owned());
+                }
                 // Opening the file would lock the node out. If it exists, the node must make this check itself.
                 _ if copy::is_in_background() => match directory {
                     Some(directory) if has_disk(directory, node) => signal_hook::low_level::exit(1),

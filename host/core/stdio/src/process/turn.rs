@@ -34,13 +34,7 @@ pub fn swap(node: &mut Node<Process>, reload: &Reload) -> Result<Option<SwapOpti
 pub fn finish_syncs(node: &mut Node<Process>) -> Result<(), Fatal> {
     let while_syncing = |trap| ("after a disk sync".to_owned(), trap);
     while let Some(done) = file_disk(node.environment()).and_then(FileDisk::take_done) {
-        let call = done
-            .map_err(|error| {
-                Trap::new(format!(
-                    "disk failure: {error}; free some space or repair the disk, then restart the node"
-                ))
-            })
-            .map_err(while_syncing)?;
+        let call = done.map_err(|error| while_syncing(Trap::new(format!("disk failure: {error}"))))?;
         let now_ns = node.environment().now_ns();
         node.synced(now_ns, call).map_err(while_syncing)?;
     }

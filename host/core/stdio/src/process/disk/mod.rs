@@ -2,6 +2,7 @@
 //! the node, and pending syncs share one commit. The node blocks only if it writes faster than the disk can
 //! commit.
 
+mod guard;
 #[cfg(test)]
 mod tests;
 
@@ -11,9 +12,9 @@ use std::io::{self, Read, Write as _};
 use std::os::fd::{AsFd, BorrowedFd};
 use std::os::unix::fs::PermissionsExt;
 use std::os::unix::net::UnixStream;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
-use std::sync::mpsc::{Receiver, Sender, TryRecvError, channel};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, TryRecvError, channel};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -21,6 +22,8 @@ use glomers_protocol::file_name;
 use glomers_runtime::guest::Change;
 use glomers_runtime::node::disk::{Contents, Disk, DiskLimits};
 use redb::{Database, DatabaseError, ReadableDatabase, ReadableTable, StorageError, TableDefinition};
+
+use self::guard::Guard;
 
 /// The name of the database file in a node's data directory.
 const FILE: &str = "disk.redb";
@@ -36,6 +39,9 @@ const MAX_QUEUED_BYTES: usize = 8 << 20;
 
 /// The estimated memory overhead of a queued write, and of each change in it.
 const OVERHEAD_BYTES: usize = 128;
+
+/// How often an idle writer checks that its file is still in place.
+const IDLE_CHECK: Duration = Duration::from_secs(1);
 
 const LOCK_WAIT: Duration = Duration::from_secs(1);
 
@@ -53,7 +59,7 @@ pub struct FileDisk {
     ready: UnixStream,
     /// When each unfinished sync began, oldest first.
     outstanding: VecDeque<Instant>,
-    file: PathBuf,
+    guard: Arc<Guard>,
     has_failed: bool,
 }
 
@@ -103,6 +109,12 @@ cannot(&format!("another process is running this node; stop {process}, or choose
             )),
             error => cannot(&error),
         })?;
+        // Earlier releases let other users read the file.
+        if fs::metadata(&file).is_ok_and(|it| it.permissions().mode() & 0o077 != 0) {
+            fs::set_permissions(&file, PermissionsExt::from_mode(0o600)).map_err(|error| {
+                cannot(&format!("{error}; give it the mode 0600, or make this user its owner"))
+            })?;
+        }
         FileDisk::start(database, &file, limits).map_err(|error| cannot(&error))
     }
 
@@ -115,7 +127,9 @@ cannot(&format!("another process is running this node; stop {process}, or choose
         // a full socket is already readable.
         announce.set_nonblocking(true)?;
         let ((work, queue), (report, done), (release, released)) = (channel(), channel(), channel());
-        let write = move || write_all(&database, &queue, Reporter { report, release, announce });
+        let guard = Arc::new(Guard::new(file)?);
+        let reporter = Reporter { report, release, announce, guard: Arc::clone(&guard) };
+        let write = move || write_all(database, &queue, reporter);
         thread::Builder::new().name("disk".into()).spawn(write)?;
         Ok(FileDisk {
             contents,
@@ -125,7 +139,7 @@ cannot(&format!("another process is running this node; stop {process}, or choose
             done,
             ready,
             outstanding: VecDeque::new(),
-            file: file.to_owned(),
+            guard,
             has_failed: false,
         })
     }
@@ -138,6 +152,11 @@ cannot(&format!("another process is running this node; stop {process}, or choose
     /// Whether [`FileDisk::take_done`] has returned an error.
     pub fn has_failed(&self) -> bool {
         self.has_failed
+    }
+
+    /// Describes the loss, if the file has been removed or replaced.
+    pub fn loss(&self) -> Option<String> {
+        self.guard.check().err()
     }
 
     /// Becomes readable when a sync is done or the disk has failed.
@@ -161,7 +180,11 @@ cannot(&format!("another process is running this node; stop {process}, or choose
         };
         self.outstanding.pop_front();
         self.has_failed |= done.is_err();
-        Some(done.map_err(|error| format!("cannot write {}: {error}", self.file.display())))
+        let (file, advice) =
+            (self.guard.path.display(), "free some space or repair the disk, then restart the node");
+        Some(done.map_err(|error| {
+            self.loss().unwrap_or_else(|| format!("cannot write {file}: {error}; {advice}"))
+        }))
     }
 
     fn enqueue(&mut self, work: Work) {
@@ -249,10 +272,8 @@ fn process_with_open(file: &Path) -> Option<u32> {
 /// Creates an empty database, without replacing one that another process has just created.
 fn create(file: &Path) -> Result<(), DatabaseError> {
     let folder = fs::canonicalize(file.parent().unwrap_or(file))?;
-    let new = tempfile::Builder::new()
-        .prefix(FILE)
-        .permissions(PermissionsExt::from_mode(0o666))
-        .tempfile_in(&folder)?;
+    // A temporary file has the mode 0600.
+    let new = tempfile::Builder::new().prefix(FILE).tempfile_in(&folder)?;
     drop(Database::create(new.path())?);
     new.persist_noclobber(file).map_err(io::Error::from)?;
     File::open(&folder)?.sync_all()?;
@@ -299,15 +320,20 @@ struct Reporter {
     report: Sender<Result<u64, String>>,
     release: Sender<usize>,
     announce: UnixStream,
+    guard: Arc<Guard>,
 }
 
 /// Commits the queued work in batches, one transaction each, until the node ends or the disk fails. No sync
 /// succeeds after a failure, because it would report lost writes as durable.
-fn write_all(database: &Database, queue: &Receiver<Work>, mut reporter: Reporter) {
-    while let Ok(first) = queue.recv() {
-        let batch: Vec<_> = [first].into_iter().chain(queue.try_iter()).collect();
+fn write_all(database: Database, queue: &Receiver<Work>, mut reporter: Reporter) {
+    loop {
+        let first = match queue.recv_timeout(IDLE_CHECK) {
+            Err(RecvTimeoutError::Disconnected) => return,
+            first => first.ok(),
+        };
+        let batch: Vec<_> = first.into_iter().chain(queue.try_iter()).collect();
         let bytes = batch.iter().map(Work::bytes).sum();
-        let committed = commit(database, batch);
+        let committed = reporter.guard.around(|| commit(&database, batch).map_err(|error| error.to_string()));
         let _ = reporter.release.send(bytes);
         match committed {
             Ok(syncs) if syncs.is_empty() => {}
@@ -316,14 +342,21 @@ fn write_all(database: &Database, queue: &Receiver<Work>, mut reporter: Reporter
                 syncs.into_iter().for_each(|call| drop(reporter.report.send(Ok(call))));
                 let _ = reporter.announce.write_all(&[1]);
             }
-            // Closing the socket wakes the node.
-            Err(error) => return drop(reporter.report.send(Err(error.to_string()))),
+            Err(error) => {
+                // Closing the database would write to a file that may now hold other data.
+                std::mem::forget(database);
+                // Closing the socket wakes the node.
+                return drop(reporter.report.send(Err(error)));
+            }
         }
     }
 }
 
 /// Commits a batch in one transaction, and returns the call IDs of the syncs that it completes.
 fn commit(database: &Database, queue: Vec<Work>) -> Result<Vec<u64>, redb::Error> {
+    if queue.is_empty() {
+        return Ok(Vec::new());
+    }
     let mut transaction = database.begin_write()?;
     // With a one-phase commit, redb would take a corrupt commit for an interrupted one, and silently roll it
     // back.

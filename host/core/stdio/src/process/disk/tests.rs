@@ -60,7 +60,7 @@ fn disk_failing_at(operation: i64) -> (FileDisk, FaultyStorage) {
     let storage =
         FaultyStorage { storage: Arc::new(InMemoryBackend::new()), countdown: Arc::new((-1).into()) };
     let database = Database::builder().create_with_backend(storage.clone()).unwrap();
-    let disk = FileDisk::start(database, Path::new(FILE), DiskLimits::default()).unwrap();
+    let disk = FileDisk::start(database, Path::new("/dev/null"), DiskLimits::default()).unwrap();
     storage.countdown.store(operation, SeqCst);
     (disk, storage)
 }
@@ -96,7 +96,7 @@ fn every_storage_error_is_reported_and_loses_no_synced_write() {
             assert!(operation > 20, "only {operation} operations were tested");
             return;
         };
-        assert!(error.starts_with("cannot write disk.redb: "), "{error}");
+        assert!(error.starts_with("cannot write /dev/null: "), "{error}");
         disk.sync(9);
         assert!(wait(&mut disk).is_err(), "a sync succeeded after the error at operation {operation}");
         let recovered = storage.recover();
