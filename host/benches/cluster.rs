@@ -48,7 +48,10 @@ fn main() {
         glomers_toolchains::nats::require("this bench needs").unwrap_or_else(|missing| panic!("{missing}"));
     for count in [1, 3] {
         let servers = Servers::start(server.clone(), count);
-        let nodes = start_nodes(&servers);
+        // The nodes' disks are in memory, so that the bench measures NATS and the host.
+        let data =
+            tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).expect("there is a directory");
+        let nodes = start_nodes(&servers, data.path());
         println!("{count} NATS server{}, {} nodes", if count == 1 { "" } else { "s" }, nodes.len());
         runtime().expect("threads can be started").block_on(async {
             for mut contestants in [messages(&servers).await, agreement(&servers).await] {
@@ -60,7 +63,7 @@ fn main() {
 }
 
 /// Three nodes for each plugin, in a cluster that is called like it.
-fn start_nodes(servers: &Servers) -> Vec<Process> {
+fn start_nodes(servers: &Servers, data: &Path) -> Vec<Process> {
     let all = ["echo", "broadcast", "lin-kv"]
         .into_iter()
         .flat_map(|name| ["n1", "n2", "n3"].map(|node| (name, node)));
@@ -68,7 +71,7 @@ fn start_nodes(servers: &Servers) -> Vec<Process> {
         let mut host = Command::new(host_executable());
         servers.introduce(&mut host);
         host.args(["serve", "--nodes", "n1,n2,n3", "--node", node, "--plugin", plugin, "--cluster", plugin]);
-        let mut node = Process::start(&mut host);
+        let mut node = Process::start(host.arg("--data").arg(data));
         node.expect_logged("serving");
         node
     };

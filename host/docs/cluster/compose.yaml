@@ -1,23 +1,26 @@
 # A cluster of three on one machine, to try out: three NATS servers with JetStream, and a node beside each. In the workspace:
 #
-#   export NATS_USER=glomers NATS_PASSWORD=secret HOST=$PWD/target/debug/host PLUGIN=$PWD/plugins/lin-kv.wasm
+#   export NATS_USER=glomers NATS_PASSWORD=secret NATS_ROUTE_PASSWORD=another
+#   export HOST=$PWD/target/debug/host PLUGIN=$PWD/plugins/lin-kv.wasm
 #   docker compose -f host/docs/cluster/compose.yaml up --detach
 #   host cluster status
 #   host call n1 '{"type":"write","key":1,"value":2}'
 #
-# On real machines each has one server and one node; what differs is the order of the servers, the nearest first.
+# On real machines each has one server and one node.
 
 x-server: &server
   image: nats:alpine
-  environment: [NATS_PASSWORD]
+  environment: [NATS_PASSWORD, NATS_ROUTE_PASSWORD, "NATS_ROUTE_ADDRESS=0.0.0.0:6222"]
   volumes:
     - ./nats.conf:/nats.conf:ro
   entrypoint:
     - sh
     - -c
     - |
-      exec nats-server --config /nats.conf --store_dir /data --name "$$(hostname)" --cluster_name glomers \
-        --cluster nats://0.0.0.0:6222 --routes nats://s1:6222,nats://s2:6222,nats://s3:6222
+      route=nats://route:$$NATS_ROUTE_PASSWORD
+      export NATS_ROUTES="[$$route@s1:6222,$$route@s2:6222,$$route@s3:6222]"
+      # These addresses are the container's. Only the port below is published, on the loopback interface.
+      exec nats-server --config /nats.conf --store_dir /data --name "$$(hostname)" --addr 0.0.0.0
 
 x-node: &node
   # Its C library must not be older than that of the machine where the host was compiled.

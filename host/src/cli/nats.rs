@@ -31,17 +31,19 @@ pub(super) struct Nats {
     cluster: String,
 
     /// User name, or a token if no password is given.
-    #[arg(long, value_name = "NAME", env = "NATS_USER", hide_env_values = true)]
+    #[arg(long, value_name = "NAME", env = "NATS_USER", hide_env_values = true, allow_hyphen_values = true)]
     user: Option<String>,
 
     /// Password for --user.
     ///
     /// Prefer the environment variable, because other users of the machine can see command lines.
     #[arg(long, value_name = "PASSWORD", env = "NATS_PASSWORD", hide_env_values = true, requires = "user")]
+    #[arg(allow_hyphen_values = true)]
     password: Option<String>,
 
     /// Authentication token.
     #[arg(long, value_name = "TOKEN", env = "NATS_TOKEN", hide_env_values = true, conflicts_with = "user")]
+    #[arg(allow_hyphen_values = true)]
     token: Option<String>,
 
     /// NATS credentials file (.creds).

@@ -20,7 +20,7 @@ use super::{browse, bundled};
 ///
 /// With --node, runs one node. Start one such process for each name in --nodes, on any machine. Nodes
 /// exchange messages over NATS, and JetStream backs the services lin-kv, seq-kv, lww-kv and lin-tso. On
-/// SIGTERM, a node replies to the requests in flight and then exits.
+/// SIGTERM, a node replies to the requests in flight and then exits. A plugin that uses its disk needs --data.
 ///
 /// Without --node, serves the runs in `store` at `http://127.0.0.1:8080/`, as `maelstrom serve` does.
 #[derive(Args)]
@@ -36,6 +36,13 @@ pub(super) struct Arguments {
     /// Pass the same names in the same order to every node.
     #[arg(long, value_name = "NAME,NAME", value_delimiter = ',', value_parser = name, required = true)]
     nodes: Vec<String>,
+
+    /// Accept a change of --nodes from this list.
+    ///
+    /// A node refuses data that was written with another list, because plugins derive quorums and key
+    /// ownership from it. The host moves no data.
+    #[arg(long, value_name = "NAME,NAME", value_delimiter = ',', value_parser = name)]
+    previous_nodes: Vec<String>,
 
     #[command(flatten)]
     nats: Nats,
@@ -68,7 +75,7 @@ fn address(text: &str) -> Result<String, String> {
 }
 
 pub(super) fn run(arguments: Arguments) -> Result<ExitCode> {
-    let Arguments { node, nodes, nats, js_domain, http, guest, .. } = arguments;
+    let Arguments { node, nodes, previous_nodes, nats, js_domain, http, guest, .. } = arguments;
     ensure!(nodes.contains(&node), "--node {node} is not one of --nodes {}", nodes.join(","));
     services::check_nodes(&nodes).map_err(anyhow::Error::msg)?;
     let Loaded { path, wasm, plugin, mut options } = guest.load()?;
@@ -78,7 +85,7 @@ pub(super) fn run(arguments: Arguments) -> Result<ExitCode> {
     let member = Member { cluster: nats.names().cluster().to_owned(), node, nodes };
     let is_bundled = bundled::is_unpacked(&path, &wasm);
     let cluster = Options { access: nats.access(), http, plugin: Plugin::new(path, &wasm) };
-    let deployment = Deployment { handshake: nats.handshake(), js_domain, is_bundled };
+    let deployment = Deployment { handshake: nats.handshake(), js_domain, is_bundled, previous_nodes };
     node::exit_status(|| glomers_nats::serve_on(&deployment, &plugin, member, cluster, options))
 }
 

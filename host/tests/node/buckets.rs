@@ -61,6 +61,16 @@ impl<'c> Store<'c> {
         assert_eq!(self.read(), 2);
     }
 
+    /// Waits for the refusal of a call, and checks that no earlier attempt has succeeded.
+    #[track_caller]
+    fn assert_lost(&self, request: &Value) {
+        eventually("the refusal", || {
+            let reply = self.try_once(request);
+            assert_eq!(reply["type"], "error", "{reply}");
+            reply["code"] == 11 && reply.to_string().contains("to accept the loss")
+        });
+    }
+
     fn logged(&mut self) -> String {
         std::iter::from_fn(|| self.warnings.try_recv().ok()).collect()
     }
@@ -92,8 +102,10 @@ fn an_existing_bucket_is_used_or_its_defect_is_named() {
             (json!({"max_msgs_per_subject": 5}), true, ""),
             (json!({"allow_direct": false}), true, "enabled allow_direct"),
             (json!({"max_age": 3_600_000_000_000_u64}), true, "its keys expire"),
-            (json!({"storage": "memory"}), true, "its storage is memory"),
-            (json!({"discard": "old", "max_bytes": 100_000}), true, "discards old keys"),
+            (json!({"storage": "memory"}), false, "its storage is memory"),
+            (json!({"discard": "old", "max_bytes": 100_000}), false, "discards old keys"),
+            (json!({"discard": "old"}), true, ""),
+            (json!({"persist_mode": "async"}), false, "persist_mode is async"),
             (json!({"subjects": ["other"]}), false, "do not include $KV.glomers_lin-kv.>"),
             (json!({"retention": "interest"}), false, "retention"),
             (json!({"no_ack": true}), false, "no_ack"),
@@ -203,19 +215,20 @@ fn a_full_server_refuses_writes_and_serves_reads() {
 
 #[test]
 #[ignore = "suite: nats"]
-fn services_continue_after_a_restore_and_repeat_no_timestamp() {
+fn services_refuse_a_restored_bucket_and_repeat_no_timestamp() {
     tools::with_nats(|program| {
         for count in [1, 3] {
             let (mut servers, backup) =
                 (Servers::start(program.clone(), count), tempfile::tempdir().unwrap());
             let (client, copy) =
                 (reconnecting_client(&servers), |number: usize| backup.path().join(number.to_string()));
-            let [mut lin, mut seq, tso] =
-                ["lin-kv", "seq-kv", "lin-tso"].map(|name| Store::new(&client, name));
+            let [lin, seq, tso] = ["lin-kv", "seq-kv", "lin-tso"].map(|name| Store::new(&client, name));
             let timestamp = || tso.call(json!({"type": "ts"}))["ts"].as_u64().unwrap();
             lin.assert_works();
             seq.assert_works();
             let mut latest = timestamp();
+            let idle = Store::new(&client, "lin-kv");
+            assert_eq!(idle.read(), 2);
             stop((0..count).map(|number| servers.take(number)));
             for number in 0..count {
                 copy_directory(&servers.folder(number), &copy(number));
@@ -228,7 +241,6 @@ fn services_continue_after_a_restore_and_repeat_no_timestamp() {
                 }
                 latest = timestamp();
             }
-            assert!(!(lin.logged() + &seq.logged()).contains("was restored"));
 
             stop((0..count).map(|number| servers.take(number)));
             for number in 0..count {
@@ -236,15 +248,66 @@ fn services_continue_after_a_restore_and_repeat_no_timestamp() {
                 fs::rename(copy(number), servers.folder(number)).unwrap();
                 servers.run(number);
             }
-            lin.call(json!({"type": "cas", "key": "k", "from": 2, "to": 3}));
-            assert_eq!([lin.read(), seq.read()], [3, 2]);
-            assert!(lin.logged().contains("was restored") && seq.logged().contains("was restored"));
-            assert!(timestamp() > latest);
-
-            delete_bucket(&client, "seq-kv");
-            create_bucket(&client, "seq-kv", &json!({"allow_direct": false}));
-            assert_eq!(seq.read(), Value::Null);
-            seq.assert_works();
+            let (read, ts) = (json!({"type": "read", "key": "k"}), json!({"type": "ts"}));
+            // The idle node has seen none of the lost writes, and learns of them from the first.
+            for (store, request) in [(&lin, &read), (&idle, &read), (&seq, &read), (&tso, &ts)] {
+                store.assert_lost(request);
+            }
+            assert_eq!(["lin-kv", "seq-kv"].map(|name| Store::new(&client, name).read()), [2, 2]);
+            assert!(Store::new(&client, "lin-tso").call(ts)["ts"].as_u64().unwrap() > latest);
+            lin.assert_lost(&read);
         }
+    });
+}
+
+#[test]
+#[ignore = "suite: nats"]
+fn a_bucket_that_was_deleted_replaced_or_purged_is_refused() {
+    tools::with_nats(|program| {
+        let server = Servers::start(program, 1);
+        let client = Client::connect(&server);
+        let damages: [&dyn Fn(&str); 4] = [
+            &|name| delete_bucket(&client, name),
+            &|name| {
+                delete_bucket(&client, name);
+                create_bucket(&client, name, &json!({}));
+            },
+            &|name| {
+                delete_bucket(&client, name);
+                let other = Store::new(&client, name);
+                (0..10).for_each(|_| other.assert_works());
+            },
+            &|name| drop(client.request(&format!("$JS.API.STREAM.PURGE.KV_glomers_{name}"), &json!({}))),
+        ];
+        for name in ["lin-kv", "seq-kv"] {
+            for damage in damages {
+                let store = Store::new(&client, name);
+                store.assert_works();
+                damage(name);
+                store.assert_lost(&json!({"type": "read", "key": "k"}));
+                store.assert_lost(&json!({"type": "write", "key": "k", "value": 3}));
+            }
+        }
+    });
+}
+
+#[test]
+#[ignore = "suite: nats"]
+fn keys_that_expire_are_no_loss_and_an_earlier_release_s_bucket_opens() {
+    tools::with_nats(|program| {
+        let server = Servers::start(program, 1);
+        let client = Client::connect(&server);
+        create_bucket(&client, "seq-kv", &json!({"max_age": 1_000_000_000}));
+        let stores = [(); 2].map(|()| Store::new(&client, "seq-kv"));
+        for store in stores.iter().cycle().take(3) {
+            store.call(json!({"type": "write", "key": "k", "value": 1}));
+            eventually("the expiry", || store.read().is_null());
+        }
+        // This bucket has no room for an ID.
+        create_bucket(&client, "lin-kv", &json!({"max_msgs": 2}));
+        client.request("$KV.glomers_lin-kv._mark", &json!(""));
+        client.request("$KV.glomers_lin-kv.=22k=22", &json!(7));
+        let full = Store::new(&client, "lin-kv");
+        assert_eq!([full.read(), full.call(json!({"type": "read", "key": 0}))["code"].take()], [7, 20]);
     });
 }

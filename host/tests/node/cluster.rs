@@ -9,7 +9,7 @@ use std::time::Instant;
 
 use glomers_test_support::http::get;
 use glomers_test_support::plugins::plugin;
-use glomers_test_support::process::{PATIENCE, Process, output};
+use glomers_test_support::process::{PATIENCE, Process, eventually, output};
 use glomers_test_support::servers::{self, Servers};
 use glomers_test_support::{tools, unstable};
 use rustix::process::Signal;
@@ -22,7 +22,7 @@ pub trait Hosts {
     /// A `host` that finds them.
     fn host(&self, words: &[&str]) -> Command;
 
-    /// A node that serves.
+    /// A node that serves. A bundled plugin gets a directory, unless `more` names one.
     fn node(&self, name: &str, file: &Path, more: &[&str]) -> Process;
 
     /// The answer to a request, and whether it is one.
@@ -38,7 +38,11 @@ impl Hosts for Servers {
 
     fn node(&self, name: &str, file: &Path, more: &[&str]) -> Process {
         let words = ["serve", "--node", name, "--nodes", "n1,n2,n3", "--plugin", file.to_str().unwrap()];
-        let mut node = Process::start(&mut self.host(&[&words, more].concat()));
+        let mut command = self.host(&[&words, more].concat());
+        if file.parent() == plugin("broadcast").parent() {
+            command.env("GLOMERS_DATA", self.data());
+        }
+        let mut node = Process::start(&mut command);
         node.expect_logged("serving");
         node
     }
@@ -142,7 +146,7 @@ fn a_node_takes_up_a_new_version_of_its_plugin_while_it_serves() {
         let folder = tempfile::tempdir().unwrap();
         let (file, new) = (folder.path().join("plugin.wasm"), folder.path().join("new"));
         fs::copy(plugin("broadcast-flood"), &file).unwrap();
-        let mut node = server.node("n1", &file, &["--watch"]);
+        let mut node = server.node("n1", &file, &["--watch", "--data", folder.path().to_str().unwrap()]);
         assert!(server.call("n1", r#"{"type":"broadcast","message":7}"#).1);
         fs::copy(plugin("broadcast"), &new).unwrap();
         fs::rename(&new, &file).unwrap();
@@ -184,7 +188,7 @@ fn status_and_metrics_show_the_running_version_after_a_rollback() {
 
 #[test]
 #[ignore = "suite: nats"]
-fn two_processes_with_one_name_hear_of_each_other_and_are_both_seen() {
+fn two_processes_with_one_name_refuse_their_clients_until_one_is_gone() {
     tools::with_nats(|program| {
         let server = Servers::start(program, 1);
         let file = plugin("echo");
@@ -199,27 +203,10 @@ fn two_processes_with_one_name_hear_of_each_other_and_are_both_seen() {
         let rows = String::from_utf8(status.stdout).unwrap();
         assert_eq!(rows.lines().filter(|row| row.trim().starts_with("n1")).count(), 2, "{rows}");
         assert!(!status.status.success());
-    });
-}
-
-#[test]
-#[ignore = "suite: nats"]
-fn a_service_whose_bucket_is_gone_says_so_and_begins_anew() {
-    tools::with_nats(|program| {
-        let mut server = Servers::start(program, 1);
-        let mut node = server.node("n1", &plugin("g-counter"), &[]);
-        assert!(server.call("n1", r#"{"type":"add","delta":5}"#).1);
-        server.take(0).signal(Signal::KILL);
-        server.wipe(0);
-        server.run(0);
-        node.expect_logged("reconnected");
-        let began = Instant::now();
-        while !server.call("n1", r#"{"type":"add","delta":1}"#).1 {
-            assert!(began.elapsed() < PATIENCE, "{}", node.logged());
-        }
-        node.expect_logged(
-        "the service seq-kv failed: the bucket glomers_seq-kv no longer existed, so all of its data is lost",
-    );
+        let echo = r#"{"type":"echo","echo":1}"#;
+        assert!(server.call("n1", echo).0.contains(r#""code":11"#));
+        drop(stopped);
+        eventually("the recovery", || server.call("n1", echo).1);
     });
 }
 

@@ -23,7 +23,7 @@ pub fn free_address() -> String {
 }
 
 #[track_caller]
-fn expect_health(address: &str, status: &str, text: &str) {
+pub fn expect_health(address: &str, status: &str, text: &str) {
     eventually("the HTTP port", || TcpStream::connect(address).is_ok());
     eventually(text, || {
         let response = get(&format!("http://{address}/healthz"));
@@ -32,14 +32,14 @@ fn expect_health(address: &str, status: &str, text: &str) {
 }
 
 #[track_caller]
-fn expect_failing_status(server: &Servers, text: &str) {
+pub fn expect_failing_status(server: &Servers, text: &str) {
     eventually(text, || {
         let status = output(&mut server.host(&["cluster", "status"]));
         status.status.code() == Some(1) && String::from_utf8_lossy(&status.stderr).contains(text)
     });
 }
 
-fn start(server: &Servers, name: &str, node: &str, nodes: &str, more: &[&str]) -> Process {
+pub fn start(server: &Servers, name: &str, node: &str, nodes: &str, more: &[&str]) -> Process {
     Process::start(
         server.host(&["serve", "--node", node, "--nodes", nodes, "--plugin"]).arg(plugin(name)).args(more),
     )
@@ -131,24 +131,6 @@ fn nodes_with_different_lists_do_not_serve_together() {
         drop(second);
         expect_health(&http, "200", "ok");
         assert!(server.call("n1", ECHO).1);
-    });
-}
-
-#[test]
-#[ignore = "suite: nats"]
-fn a_node_does_not_restart_on_its_data_with_the_list_in_another_order() {
-    tools::with_nats(|program| {
-        let (server, data) = (Servers::start(program, 1), tempfile::tempdir().unwrap());
-        let restart =
-            |nodes| start(&server, "kafka", "n1", nodes, &["--data", data.path().to_str().unwrap()]);
-        restart("n1,n2").expect_logged("is new and empty");
-        let refused = restart("n2,n1").wait();
-        assert!(
-            refused.stderr.contains("written with --nodes n1,n2, not n2,n1; restore the order"),
-            "{}",
-            refused.stderr
-        );
-        restart("n1,n2").expect_logged("serving");
     });
 }
 

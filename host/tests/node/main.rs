@@ -18,6 +18,7 @@ mod input;
 mod large_messages;
 mod late_replies;
 mod lifecycle;
+mod losses;
 mod manual;
 #[cfg(target_os = "linux")]
 mod memory;

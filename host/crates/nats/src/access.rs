@@ -121,22 +121,28 @@ impl Access {
         Ok((options.connect(self.addresses()?).await?, events))
     }
 
-    /// Lists the server URLs without their credentials, for use in messages.
-    pub(super) fn redacted_urls(&self) -> String {
-        self.servers.iter().map(|url| without_secrets(url)).collect::<Vec<_>>().join(", ")
+    /// Lists valid server URLs without their credentials, for use in messages. A part without a scheme may be
+    /// the rest of a password that has a comma.
+    pub fn redacted_urls(&self) -> String {
+        let urls = self.servers.chunk_by(|_, next| !next.contains("://"));
+        urls.map(|parts| without_secrets(&parts.join(","))).collect::<Vec<_>>().join(", ")
     }
 
-    fn addresses(&self) -> Result<Vec<ServerAddr>> {
+    /// Parses the URLs. The error quotes nothing, because any part of a malformed URL may be a secret.
+    pub fn addresses(&self) -> Result<Vec<ServerAddr>> {
         ensure!(!self.servers.is_empty(), "no NATS server given; pass --nats URL or set NATS_URL");
-        let parse = |url: &String| {
-            url.parse().with_context(|| {
-                format!(
-                    "{} is not the URL of a NATS server; expected one such as nats://127.0.0.1:4222",
-                    without_secrets(url)
-                )
-            })
+        let parse = |(index, url): (usize, &String)| {
+            // After one of these characters, the start of the credentials would be taken for a host.
+            let has_comma = !url.contains("://")
+                && self.servers[..index].last().is_some_and(|it| it.contains("://") || !it.contains('@'));
+            let user = url.split_once("://").map_or(&**url, |it| it.1).rsplit_once('@');
+            let is_cut = user.is_some_and(|(user, _)| has_comma || user.contains(['/', '?', '#', '\\']));
+            url.parse().ok().filter(|_| !is_cut).context(
+                "--nats or NATS_URL has an invalid URL; expected one such as nats://127.0.0.1:4222, with any user, \
+                 password or token percent-encoded",
+            )
         };
-        self.servers.iter().map(parse).collect()
+        self.servers.iter().enumerate().map(parse).collect()
     }
 
     /// Returns the user name and password from the flags, or else from a server's URL. The NATS tools accept

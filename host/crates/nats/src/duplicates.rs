@@ -4,7 +4,7 @@
 //! A starting node checks once whether its name is in use. That misses a process that starts at the same
 //! time, or that is paused or partitioned, so every node also announces its process periodically.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
 use async_nats::Client;
@@ -13,13 +13,14 @@ use tokio::sync::mpsc;
 use tokio::time::{MissedTickBehavior, interval};
 
 use super::access::server_name;
+use super::health::Health;
 use super::names::Names;
 
 /// How long a starting node waits for a reply from another process with its name.
 const TIMEOUT: Duration = Duration::from_secs(1);
 
 /// How often a node announces its process.
-const INTERVAL: Duration = Duration::from_secs(10);
+const INTERVAL: Duration = Duration::from_secs(1);
 
 /// The body of a status request that asks only for the [`identity`]. Earlier versions reply with their
 /// status.
@@ -45,11 +46,12 @@ pub(super) async fn ensure_unique(client: &Client, names: &Names, node: &str) ->
     Ok(())
 }
 
-/// Starts a task that announces this process, and warns once about each other process that runs as `node`.
+/// Starts a task that announces this process, and records a conflict while another one runs as `node`.
 pub(super) async fn watch(
     client: &Client,
     names: &Names,
     node: &str,
+    health: Health,
     warn: mpsc::Sender<String>,
 ) -> Result<()> {
     let subject = names.process(node);
@@ -59,7 +61,6 @@ pub(super) async fn watch(
     // Add a random suffix, because processes in different containers can have the same ID.
     let own =
         format!("{}, NATS server {}, {:08x}", identity(&client), server_name(&client), getrandom::u32()?);
-    let mut known = vec![own.clone()];
     let mut due = interval(INTERVAL);
     due.set_missed_tick_behavior(MissedTickBehavior::Delay);
     tokio::spawn(async move {
@@ -68,16 +69,15 @@ pub(super) async fn watch(
                 _ = due.tick() => {}
                 process = processes.next() => {
                     let Some(process) = process else { return };
-                    let process = String::from_utf8_lossy(&process.payload).into_owned();
-                    if known.contains(&process) {
-                        continue;
-                    }
+                    let process = String::from_utf8_lossy(&process.payload);
                     let text = format!(
                         "node {node} of the cluster {cluster} is also running in another process \
-                         ({process}): both reply to requests, and their states diverge; stop one of them"
+                         ({process}); stop one of them"
                     );
-                    known.push(process);
-                    let _ = warn.send(text).await;
+                    if process == own || !health.lock().record_conflict(Instant::now(), node.clone(), text.clone()) {
+                        continue;
+                    }
+                    let _ = warn.try_send(format!("refusing client requests: {text}"));
                 }
             }
             // Announce on each tick, and also to a newly seen process, which may have missed the earlier

@@ -42,13 +42,18 @@ pub(super) struct Indicators {
     pub degradation: Option<String>,
     /// Why the plugin has declared that it cannot serve.
     pub declared_problem: Option<String>,
+    /// Why the node has stopped using its disk.
+    pub disk_loss: Option<String>,
+    /// For each service that refuses its bucket, the reason.
+    pub refused_buckets: BTreeMap<String, String>,
     /// The recent outcomes of client requests and service calls.
     pub outcomes: Outcomes,
     pub request_types: RequestTypes,
     /// The node's calls to other nodes. Only an upgrade judges them.
     pub calls: RequestTypes,
     send_failures: Option<SendFailures>,
-    /// The nodes with a different `--nodes`: when each last announced it, and a description.
+    /// The nodes with a different `--nodes` or with this node's name: when each was last heard, and a
+    /// description.
     conflicts: BTreeMap<String, (Instant, String)>,
 }
 
@@ -95,7 +100,7 @@ impl Indicators {
         self.send_failures.as_ref().filter(|failures| now - failures.last < RECOVERY)
     }
 
-    /// Records that a node has a different `--nodes`, and returns whether that is new.
+    /// Records a conflict with a node, and returns whether that is new.
     pub fn record_conflict(&mut self, now: Instant, node: String, description: String) -> bool {
         self.conflicts.insert(node, (now, description)).is_none()
     }
@@ -110,8 +115,8 @@ impl Indicators {
         self.conflicts.values().next().map(|(_, description)| description.clone())
     }
 
-    pub fn conflicts_with(&self, node: &str) -> bool {
-        self.conflicts.contains_key(node)
+    pub fn conflicts_with(&self, nodes: [&str; 2]) -> bool {
+        nodes.iter().any(|node| self.conflicts.contains_key(*node))
     }
 
     /// One sentence for each reason why the node is unhealthy.
@@ -128,10 +133,16 @@ impl Indicators {
             failures.map(|failures| format!("sending keeps failing: {}", failures.reason)),
             self.subscription_error.as_ref().map(|error| format!("the node cannot receive: {error}")),
             self.conflict(),
+            self.disk_loss.clone(),
             self.declared_problem.as_ref().map(|text| format!("the plugin reports: {}", text.replace(char::is_control, " "))),
             self.degradation.as_ref().map(|reason| format!("the plugin is degraded and needs a corrected file: {reason}")),
         ];
-        problems.into_iter().flatten().chain(self.failures(now)).collect()
+        problems
+            .into_iter()
+            .flatten()
+            .chain(self.refused_buckets.values().cloned())
+            .chain(self.failures(now))
+            .collect()
     }
 }
 

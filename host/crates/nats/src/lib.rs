@@ -72,6 +72,8 @@ pub struct Deployment {
     pub js_domain: Option<String>,
     /// Whether each start unpacks the plugin's file from the executable again.
     pub is_bundled: bool,
+    /// The list of nodes from which the operator accepts a change.
+    pub previous_nodes: Vec<String>,
 }
 
 /// Runs a node until SIGTERM or SIGINT arrives, or its plugin traps.

@@ -9,11 +9,10 @@ use std::io::{self, Write};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, bail};
 use async_nats::{Client, Message, Subscriber};
 use futures_util::{StreamExt, stream};
 use glomers_protocol::file_name;
-use glomers_stdio::process::has_disk;
 use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc;
 use tokio::time::{MissedTickBehavior, interval, timeout_at};
@@ -125,42 +124,52 @@ pub(super) fn describe_conflict(one: (&str, &[String]), other: (&str, &[String])
     )
 }
 
-/// Compares the list with the one that the node's disk was written with, and stores it. A new order of the
-/// same names is an error. Different names return a warning, because some plugins can be resized.
-pub(super) fn record(data: &Path, member: &Member) -> Result<Option<String>> {
-    let folder = data.join(file_name(&member.node));
-    let (path, list) = (folder.join(FILE), member.nodes.join(","));
-    let stored = match fs::read_to_string(&path) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => String::new(),
-        result => result.with_context(|| format!("cannot read {}", path.display()))?,
-    };
-    let stored = stored.trim();
-    if stored == list {
-        return Ok(None);
+/// A node's `--nodes` and `--previous-nodes`, as they are stored beside its disk and in its buckets.
+#[derive(Clone)]
+pub(super) struct NodeList {
+    pub current: String,
+    previous: String,
+}
+
+impl NodeList {
+    pub fn new(current: &[String], previous: &[String]) -> NodeList {
+        NodeList { current: current.join(","), previous: previous.join(",") }
     }
-    let warning = (!stored.is_empty() && has_disk(data, &member.node)).then(|| {
-        format!(
-            "the data in {} was written with --nodes {}, not {list}",
-            folder.display(),
-            stored.escape_debug()
-        )
-    });
-    if let Some(warning) = &warning {
-        let [before, now] =
-            [stored, &list].map(|list| list.split(',').collect::<std::collections::BTreeSet<_>>());
-        ensure!(
-            before != now,
-            "{warning}; restore the order, or delete {} if the plugin does not depend on it",
-            path.display()
-        );
+
+    /// Fails if the data in `place` has another list, unless the operator has accepted that change.
+    pub fn check(&self, stored: &str, place: &str) -> Result<(), String> {
+        let (current, stored) = (&self.current, stored.trim().escape_debug().to_string());
+        if ["", current, &self.previous].contains(&&*stored) {
+            return Ok(());
+        }
+        Err(format!(
+            "the data in {place} was written with --nodes {stored}, not {current}, so the plugin may not find \
+             it; restore the list, or accept the change by starting each node with --previous-nodes {stored}"
+        ))
     }
-    let write = || -> io::Result<()> {
-        fs::create_dir_all(&folder)?;
-        let mut file = tempfile::NamedTempFile::new_in(&folder)?;
-        writeln!(file, "{list}")?;
-        file.as_file().sync_all()?;
-        Ok(file.into_temp_path().persist(&path)?)
-    };
-    write().with_context(|| format!("cannot write {}; check the disk that holds --data", path.display()))?;
-    Ok(warning)
+
+    /// Checks and stores the list in a node's directory. A new node is checked against the latest list of
+    /// those that share `data`.
+    pub fn record(&self, data: &Path, node: &str) -> Result<()> {
+        let folder = data.join(file_name(node));
+        let path = folder.join(FILE);
+        let files = fs::read_dir(data).into_iter().flatten().flatten().map(|it| it.path().join(FILE));
+        let files = files.filter_map(|it| Some((it == path, it.metadata().ok()?.modified().ok()?, it)));
+        if let Some((is_own, _, file)) = files.max() {
+            let stored =
+                fs::read_to_string(&file).with_context(|| format!("cannot read {}", file.display()))?;
+            self.check(&stored, &data.display().to_string()).map_err(anyhow::Error::msg)?;
+            if is_own && stored.trim() == self.current {
+                return Ok(());
+            }
+        }
+        let write = || -> io::Result<()> {
+            fs::create_dir_all(&folder)?;
+            let mut file = tempfile::NamedTempFile::new_in(&folder)?;
+            writeln!(file, "{}", self.current)?;
+            file.as_file().sync_all()?;
+            Ok(file.into_temp_path().persist(&path)?)
+        };
+        write().with_context(|| format!("cannot write {}; check the disk that holds --data", path.display()))
+    }
 }

@@ -30,6 +30,15 @@ pub(super) fn awaits_reply(name: &str) -> bool {
     name.strip_prefix(OUTSIDE_PREFIX).is_some_and(|subject| !subject.is_empty())
 }
 
+/// Whether a plugin may send to a client from which nothing has arrived, such as the caller of a peer. That is
+/// true of an inbox, and of a client with a subject in the cluster.
+pub(super) fn is_public_client(name: &str) -> bool {
+    match name.strip_prefix(OUTSIDE_PREFIX) {
+        Some(subject) => subject.is_empty() || subject.starts_with("_INBOX."),
+        None => check(name).is_ok(),
+    }
+}
+
 /// The subjects of a cluster.
 #[derive(Clone, Debug)]
 pub struct Names {
@@ -78,6 +87,14 @@ impl Names {
             Some(name) => Some(name.into()),
             None => Some(format!("{OUTSIDE_PREFIX}{reply}").into()),
         }
+    }
+
+    /// Whether a node may publish to a subject that somebody else has chosen. It must be no wildcard, and no
+    /// command to the NATS server or to a host.
+    pub(super) fn may_reply_to(&self, subject: &str) -> bool {
+        !subject.starts_with('$')
+            && !subject.strip_prefix(&*self.cluster).is_some_and(|rest| rest.starts_with(".host."))
+            && !subject.split('.').any(|token| matches!(token, "" | "*" | ">"))
     }
 
     /// The wildcard subject that matches all messages to the cluster's nodes and internal clients.

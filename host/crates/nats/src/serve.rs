@@ -16,7 +16,7 @@ use anyhow::{Context, Result};
 use async_nats::connection::State;
 use async_nats::{Client, ConnectOptions, Event, Message, StatusCode, Subscriber};
 use futures_util::StreamExt;
-use glomers_protocol::{Envelope, ErrorCode, is_client, json};
+use glomers_protocol::{Envelope, ErrorCode, file_name, is_client, json};
 use glomers_runtime::guest::{self, Level};
 use glomers_runtime::node::{Environment, Node, declared_problem, withdraw_rehearsal};
 use glomers_stdio::process::{
@@ -33,12 +33,12 @@ use super::access::{Access, Events, server_name};
 use super::health::Health;
 use super::http::Endpoint;
 use super::inbox::Inbox;
-use super::membership::{self, Membership};
+use super::membership::{Membership, NodeList};
 use super::metrics::{self, Metrics};
 use super::names::{Names, awaits_reply};
 use super::outcomes::ErrorReply;
 use super::requests::Requests;
-use super::services::{self, JetStream, ServiceReply, Services};
+use super::services::{self, JetStream, Owner, ServiceReply, Services};
 use super::status::{LastSwap, Plugin};
 use super::wire::{self, Wire};
 use super::{Deployment, Member, Options, duplicates};
@@ -71,6 +71,7 @@ pub(super) async fn serve(
     let data = process.data.directory.clone();
     let requests = Requests::new(process.timeouts.request_timeout);
     let Some((mut node, reload)) = process::start(plugin, process) else { return Ok(End::Trapped) };
+    node.environment().forbid_memory_disk();
     let names = Names::new(&member.cluster);
     let connect_options = options.access.options(deployment.handshake)?;
     let named = connect_options.clone().name(format!("{} {}", member.cluster, member.node));
@@ -91,8 +92,9 @@ pub(super) async fn serve(
     tokio::spawn(explain_disconnections(client.clone(), connection, warn.clone()));
     Membership::join(&client, &member, health.clone(), warn.clone()).await?;
     duplicates::ensure_unique(&client, &names, &member.node).await?;
-    let resized = data.map(|data| membership::record(&data, &member)).transpose()?.flatten();
-    for warning in resized.into_iter().chain(services::check_version(&client).err()) {
+    let list = NodeList::new(&member.nodes, &deployment.previous_nodes);
+    data.iter().try_for_each(|data| list.record(data, &member.node))?;
+    if let Err(warning) = services::check_version(&client) {
         node.log(Level::Warn, &warning);
     }
     metrics.connected();
@@ -103,10 +105,12 @@ pub(super) async fn serve(
     let (all_status, status) =
         (subscribe(names.all_status()).await?, subscribe(names.status(&member.node)).await?);
     let upgrade_requests = subscribe(names.upgrade(&member.node)).await?;
-    duplicates::watch(&client, &names, &member.node, warn.clone()).await?;
+    duplicates::watch(&client, &names, &member.node, health.clone(), warn.clone()).await?;
     let jetstream = JetStream::new(client.clone(), deployment.js_domain.clone());
+    let folder = data.map(|data| data.join(file_name(&member.node)));
+    let owner = Owner { list: Some(list), folder, health: health.clone() };
     let (services, service_replies) =
-        Services::new(&jetstream, &member.cluster, metrics.clone(), health.clone(), &warn);
+        Services::new(&jetstream, &member.cluster, metrics.clone(), &owner, &warn);
     let wire = Wire::new(client.clone(), names.clone(), &member.node, &member.nodes, metrics.clone());
     let mut server = Server {
         inputs: Inputs { messages, all_status, status, upgrade_requests, service_replies, events, warnings },
@@ -117,6 +121,7 @@ pub(super) async fn serve(
         wire,
         requests,
         has_called_clients: false,
+        disk_loss: None,
         services,
         metrics,
         health,
@@ -188,6 +193,8 @@ struct Server {
     requests: Requests,
     /// Whether the plugin has ever called a client, so that a client's message can be a reply.
     has_called_clients: bool,
+    /// Set once the node has found that its disk file was removed or replaced.
+    disk_loss: Option<String>,
     services: Services,
     metrics: Metrics,
     health: Health,
@@ -249,6 +256,12 @@ impl Server {
             self.send().await;
             let now_ns = self.node.environment().now_ns();
             self.expire_requests(now_ns, "the plugin did not reply within --request-timeout").await;
+            if handled.is_err() {
+                self.check_disk();
+            }
+            if let Some(loss) = self.disk_loss.clone().filter(|_| ends_at.is_none()) {
+                return self.halt(&loss, stopped).await;
+            }
             if let Err(fatal) = handled {
                 report_fatal(&mut self.node, &self.member.node, &fatal);
                 self.finish().await;
@@ -281,6 +294,31 @@ impl Server {
         process::warn_of_open_audit(&mut self.node);
         self.expire_requests(u64::MAX, "the node stopped before its plugin replied").await;
         let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.client.flush()).await;
+    }
+
+    fn check_disk(&mut self) {
+        self.disk_loss = self.disk_loss.take().or_else(|| file_disk(self.node.environment())?.loss());
+        self.health.lock().disk_loss.clone_from(&self.disk_loss);
+    }
+
+    /// Refuses everything until a signal arrives. If the process ended, its supervisor would restart it on an
+    /// empty disk, and hide the loss.
+    async fn halt(&mut self, loss: &str, stopped: &UnixStream) -> Result<End> {
+        self.node.log(Level::Error, loss);
+        self.finish().await;
+        self.upgrade_request = None;
+        self.record_idle();
+        loop {
+            let Inputs { messages, all_status, status, upgrade_requests, .. } = &mut self.inputs;
+            let _ = tokio::select! {
+                () = wait_readable(stopped) => return Ok(End::Trapped),
+                Some(message) = messages.next() => self.receive(&message, false).await,
+                Some(request) = all_status.next() => self.reply_with_status(request).await,
+                Some(request) = status.next() => self.reply_with_status(request).await,
+                Some(request) = upgrade_requests.next() => self.start_upgrade(request).await,
+            };
+            self.send().await;
+        }
     }
 
     fn record_idle(&mut self) {
@@ -391,14 +429,22 @@ impl Server {
         let Some(src) = self.names.sender(message.reply.as_deref()) else { return Ok(()) };
         let body = std::str::from_utf8(&message.payload).unwrap_or_default();
         let is_client = is_client(&src);
-        if !is_client && self.health.lock().conflicts_with(&src) {
-            self.lost(wire::MEMBERSHIP, &format!("a message from {src}, which has a different --nodes"), 1);
+        if is_client {
+            self.wire.add_caller(&src);
+        } else if self.disk_loss.is_some() {
+            return Ok(());
+        } else if self.health.lock().conflicts_with([&src, &self.member.node]) {
+            self.lost(
+                wire::MEMBERSHIP,
+                &format!("a message from {src}, during a conflict of --nodes or --node"),
+                1,
+            );
             return Ok(());
         }
         self.metrics.received(if is_client { metrics::CLIENT } else { metrics::NODE });
         let refusal = match (is_client, is_ending) {
             (true, true) => Some(format!("{} is shutting down", self.member.node)),
-            (true, false) => self.health.lock().conflict(),
+            (true, false) => self.disk_loss.clone().or_else(|| self.health.lock().conflict()),
             (false, _) => None,
         };
         let node = self.member.node.clone();

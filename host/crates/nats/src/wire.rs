@@ -1,7 +1,8 @@
 //! Sends a node's messages over NATS with at-most-once delivery, and names the reasons why a message can be
-//! lost.
+//! lost. The node publishes with its own credentials, so this also decides whom its plugin can reach.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
+use std::hash::BuildHasher;
 
 use async_nats::{Client, Subject};
 use glomers_protocol::{ErrorCode, HOST, MsgId, is_client, json};
@@ -9,10 +10,13 @@ use glomers_services::{in_reply_to, kv};
 
 use super::fragments::{self, SendError};
 use super::metrics::{self, Metrics};
-use super::names::{MAX_SUBJECT_BYTES, Names, accepts_fragments};
+use super::names::{MAX_SUBJECT_BYTES, Names, accepts_fragments, is_public_client};
 
 /// The capacity of the cache of destination subjects.
 const MAX_SUBJECTS: usize = 1 << 10;
+
+/// A caller with a reply subject of its own is forgotten after at least this many others. They take 10 MB.
+const MAX_CALLERS: usize = 400_000;
 
 /// The reasons why a message can be lost, as values of the metrics' `reason` label.
 pub(super) const LOSSES: [&str; 8] =
@@ -22,7 +26,7 @@ pub(super) const LOSSES: [&str; 8] =
 pub(super) const DISCONNECTED: &str = LOSSES[0];
 /// The message was larger than its receiver can accept.
 pub(super) const TOO_LARGE: &str = LOSSES[1];
-/// The destination is not a member or a client, or has no valid subject.
+/// The destination is not a member, an inbox or a caller, or has no valid subject.
 pub(super) const UNKNOWN_DESTINATION: &str = LOSSES[2];
 /// An incoming message was dropped, because this node's queue was full.
 pub(super) const SLOW_NODE: &str = LOSSES[3];
@@ -32,7 +36,7 @@ pub(super) const NOT_JSON: &str = LOSSES[4];
 pub(super) const NO_SUBSCRIBER: &str = LOSSES[5];
 /// The fragments of an incoming message could not be reassembled.
 pub(super) const INCOMPLETE: &str = LOSSES[6];
-/// An incoming message came from a node with a different `--nodes`.
+/// An incoming message came from a node with a different `--nodes`, or while two processes had this name.
 pub(super) const MEMBERSHIP: &str = LOSSES[7];
 
 /// Publishes a node's outgoing messages.
@@ -43,6 +47,8 @@ pub(super) struct Wire {
     own: Subject,
     nodes: Vec<String>,
     subjects: HashMap<String, Option<Subject>>,
+    /// The keyed hashes of the recent callers that are not public, and of the generation before them.
+    callers: [HashSet<u64>; 2],
     metrics: Metrics,
 }
 
@@ -50,7 +56,28 @@ impl Wire {
     /// Creates the sender for `node`, which is one of `nodes`.
     pub fn new(client: Client, names: Names, node: &str, nodes: &[String], metrics: Metrics) -> Wire {
         let own = names.subject(node).expect("a node has a subject").into();
-        Wire { client, names, own, nodes: nodes.to_vec(), subjects: HashMap::new(), metrics }
+        let (subjects, callers) = Default::default();
+        Wire { client, names, own, nodes: nodes.to_vec(), subjects, callers, metrics }
+    }
+
+    /// Permits messages to a client from which a message has arrived.
+    pub fn add_caller(&mut self, name: &str) {
+        if is_public_client(name) {
+            return;
+        }
+        if self.callers[0].len() >= MAX_CALLERS {
+            self.callers.swap(0, 1);
+            self.callers[0].clear();
+        }
+        self.callers[0].insert(self.subjects.hasher().hash_one(name));
+    }
+
+    fn may_reach(&self, name: &str) -> bool {
+        if !is_client(name) {
+            return self.nodes.iter().any(|node| node == name);
+        }
+        is_public_client(name)
+            || self.callers.iter().any(|it| it.contains(&self.subjects.hasher().hash_one(name)))
     }
 
     /// Discards messages to `name`. The driver uses this for the fictitious client that sends `init`.
@@ -111,13 +138,14 @@ impl Wire {
         if let Some(subject) = self.subjects.get(dest) {
             return Ok(subject.clone());
         }
-        if !is_client(dest) && !self.nodes.iter().any(|node| node == dest) {
-            return Err(UNKNOWN_DESTINATION);
-        }
         let subject = self.names.subject(dest).map(Subject::from);
-        if subject.as_ref().is_some_and(|subject| subject.len() + self.own.len() > MAX_SUBJECT_BYTES) {
+        let is_valid =
+            |it: &Subject| it.len() + self.own.len() <= MAX_SUBJECT_BYTES && self.names.may_reply_to(it);
+        if !self.may_reach(dest) || !subject.as_ref().is_none_or(is_valid) {
             return Err(UNKNOWN_DESTINATION);
         }
+        // A client that keeps getting messages stays a recent caller.
+        self.add_caller(dest);
         if self.subjects.len() >= MAX_SUBJECTS {
             self.subjects.clear();
         }

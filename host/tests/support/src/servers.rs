@@ -36,6 +36,8 @@ impl Servers {
     pub fn with_config(program: Found, count: usize, text: &str) -> Servers {
         let store = tempfile::tempdir().unwrap();
         let config = store.path().join("nats.conf");
+        // As the supplied files say, a single server has no `cluster` block.
+        let text = if count == 1 { text.split("\ncluster {").next().unwrap() } else { text };
         std::fs::write(&config, text).unwrap();
         // All at once, so that no port is given out twice.
         let free: Vec<_> = (0..2 * count).map(|_| TcpListener::bind("127.0.0.1:0").unwrap()).collect();
@@ -59,12 +61,10 @@ impl Servers {
         command.env("NATS_PASSWORD", PASSWORD).arg("--config").arg(&self.config);
         command.args(["--addr", "127.0.0.1", "--port", &port.to_string(), "--name", &name]);
         command.arg("--store_dir").arg(self.store.path().join(&name));
-        if self.ports.len() > 1 {
-            let routes: Vec<_> =
-                self.ports.iter().map(|[_, port]| format!("nats://127.0.0.1:{port}")).collect();
-            let own = format!("nats://127.0.0.1:{route_port}");
-            command.args(["--cluster_name", "tests", "--cluster", &own, "--routes", &routes.join(",")]);
-        }
+        let routes: Vec<_> =
+            self.ports.iter().map(|[_, port]| format!("nats://route:linked@127.0.0.1:{port}")).collect();
+        command.env("NATS_ROUTE_PASSWORD", "linked").env("NATS_ROUTES", format!("[{}]", routes.join(",")));
+        command.env("NATS_ROUTE_ADDRESS", format!("127.0.0.1:{route_port}"));
         let process = Process::start(&mut command);
         let began = Instant::now();
         while TcpStream::connect(("127.0.0.1", port)).is_err() {
@@ -99,6 +99,16 @@ impl Servers {
     /// Where clients find them.
     pub fn urls(&self) -> Vec<String> {
         self.ports.iter().map(|[port, _]| format!("nats://127.0.0.1:{port}")).collect()
+    }
+
+    /// Where other servers find this one.
+    pub fn route_port(&self, number: usize) -> u16 {
+        self.ports[number][1]
+    }
+
+    /// A directory for the nodes' `--data`.
+    pub fn data(&self) -> PathBuf {
+        self.store.path().join("data")
     }
 
     /// Tells a `host` where the servers are, and whom it speaks for.

@@ -70,12 +70,13 @@ impl Server {
     }
 
     pub(super) async fn reply_with_status(&mut self, request: Message) -> Result<(), Fatal> {
-        let Some(inbox) = request.reply else { return Ok(()) };
+        let Some(inbox) = request.reply.filter(|it| self.names.may_reply_to(it)) else { return Ok(()) };
         if request.payload == duplicates::IDENTIFY {
             let reply = self.client.publish(inbox, duplicates::identity(&self.client).into());
             let _ = tokio::time::timeout(FLUSH_TIMEOUT, reply).await;
             return Ok(());
         }
+        self.check_disk();
         let state = self.node.inspect().map_err(|trap| ("during state inspection".to_owned(), trap))?;
         let status = Status {
             node: self.member.node.clone(),

@@ -74,9 +74,10 @@ impl Server {
     /// Acknowledges an upgrade request, and begins, renews or withdraws it.
     pub(super) async fn start_upgrade(&mut self, message: Message) -> Result<(), Fatal> {
         let upgrade_request = serde_json::from_slice(&message.payload);
-        let (Ok(request @ UpgradeRequest { .. }), Some(inbox)) = (upgrade_request, message.reply.clone())
-        else {
+        let inbox = message.reply.clone().filter(|it| self.names.may_reply_to(it));
+        let (Ok(request @ UpgradeRequest { .. }), Some(inbox)) = (upgrade_request, inbox) else {
             let client = self.names.sender(message.reply.as_deref()).unwrap_or_default();
+            self.wire.add_caller(&client);
             let text = r#"expected {"upgrade": "swap"}, "check", "force" or "trial""#;
             self.reply_error(&client, None, ErrorCode::MALFORMED_REQUEST, text).await;
             self.node.log(Level::Warn, "ignored a malformed request for an upgrade");
@@ -114,8 +115,10 @@ impl Server {
         if self.upgrade_request.as_ref().is_some_and(|open| open.reply == reply) {
             return;
         }
-        if self.upgrade_request.is_some() {
-            let text = "another upgrade of this node is in progress".to_owned();
+        self.check_disk();
+        let other =
+            self.upgrade_request.as_ref().map(|_| "another upgrade of this node is in progress".to_owned());
+        if let Some(text) = self.disk_loss.clone().or(other) {
             return self.send_outcome(reply, LastSwap { outcome: "refused".to_owned(), text }).await;
         }
         let mut heartbeats = JoinSet::new();

@@ -5,8 +5,7 @@
 //! replica can serve a read, even a lagging one, but its reply includes its last sequence number. A *mark* is
 //! an empty entry that is written only to learn the current end of the log.
 //!
-//! A new log starts at the Unix time in microseconds. Sequence numbers therefore keep rising if a bucket is
-//! lost and recreated, and no node mistakes a new entry for one that it has seen.
+//! A new log starts at the Unix time in microseconds, so that timestamps keep rising if it is replaced.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -15,6 +14,7 @@ use std::time::Duration;
 use async_nats::{HeaderMap, Message, Request, RequestErrorKind};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use futures_util::StreamExt;
+use glomers_protocol::ErrorCode;
 use serde::Deserialize;
 use serde_json::json;
 use tokio::sync::oneshot;
@@ -26,6 +26,9 @@ use crate::names::MAX_SUBJECT_BYTES;
 /// The key of the empty entries that mark a position in the log. It cannot collide with a plugin's key,
 /// because no JSON text begins with an underscore.
 const MARK: &str = "_mark";
+
+/// The key of a random number that distinguishes the bucket from any that replaces it.
+pub(super) const ID: &str = "_id";
 
 /// JetStream's error codes for a conditional write whose key has changed, or has another write in flight.
 const WRONG_LAST_SEQUENCE: [u32; 2] = [10071, 10164];
@@ -48,7 +51,7 @@ const REPLY_SUBJECT_BYTES: usize = 52;
 /// The status of the last message in the reply to a batched read.
 const END_OF_BATCH: u16 = 204;
 
-/// The status of a read that found neither the key nor a mark.
+/// The status of a read that found neither the key nor the ID.
 const NOTHING_FOUND: u16 = 404;
 
 /// The status of a read that reached no replica.
@@ -71,18 +74,21 @@ pub(super) struct Bucket {
 #[derive(Default)]
 struct Reads {
     last_id: u64,
-    open: HashMap<u64, (Option<Entry>, oneshot::Sender<ReadResult>)>,
+    open: HashMap<u64, (KeyView, oneshot::Sender<ReadResult>)>,
 }
 
 /// A replica's view of a key, or the status code of a failed read.
 type ReadResult = Result<KeyView, u16>;
 
 /// One replica's view of a key.
+#[derive(Default)]
 pub(super) struct KeyView {
     /// The key's latest entry, if it has one.
     pub entry: Option<Entry>,
     /// The replica's last sequence number. `entry` reflects all writes up to this position.
     pub up_to: u64,
+    /// The bucket's [`ID`], or 0 if the replica has none.
+    pub id: u64,
 }
 
 /// The last entry of a key.
@@ -94,6 +100,7 @@ pub(super) struct Entry {
 }
 
 /// Why an operation on a bucket failed, or has an unknown outcome.
+#[derive(Clone)]
 pub(super) enum Failure {
     /// A conditional write failed, because the key's latest entry is not the expected one.
     Conflict,
@@ -107,6 +114,21 @@ pub(super) enum Failure {
     Absent,
     /// The write may have taken effect, or may still do so.
     Unknown(String),
+}
+
+impl Failure {
+    /// The code and the text of the error reply.
+    pub fn describe(self) -> (ErrorCode, String) {
+        match self {
+            Failure::Absent => (ErrorCode::TEMPORARILY_UNAVAILABLE, "the service has no leader".to_owned()),
+            Failure::Refused(text) => (ErrorCode::TEMPORARILY_UNAVAILABLE, text),
+            Failure::TooLarge(text) => (ErrorCode::MALFORMED_REQUEST, text),
+            Failure::Unknown(text) | Failure::Full(text) => (ErrorCode::CRASH, text),
+            Failure::Conflict => {
+                (ErrorCode::CRASH, "the write conflicted with a concurrent write".to_owned())
+            }
+        }
+    }
 }
 
 #[derive(Deserialize)]
@@ -140,18 +162,9 @@ impl Bucket {
         Ok(bucket)
     }
 
-    /// Returns a position at or after every entry that was acknowledged before this call. It writes a mark to
-    /// find one, or asks the only replica if JetStream is full.
-    pub async fn end(&self) -> Result<u64, Failure> {
-        match self.mark().await {
-            Err(full @ Failure::Full(_)) => self.end_of_only_replica().await.ok_or(full),
-            mark => mark,
-        }
-    }
-
     /// Returns the last sequence number if the bucket has only one replica. With several, a deposed leader
     /// could return a stale number.
-    async fn end_of_only_replica(&self) -> Option<u64> {
+    pub async fn end_of_only_replica(&self) -> Option<u64> {
         let info = setup::look_up(&self.jetstream, &self.name).await.ok()?;
         info["state"]["last_seq"].as_u64().filter(|_| info["config"]["num_replicas"] == 1)
     }
@@ -226,17 +239,28 @@ impl Bucket {
         }
     }
 
+    /// Returns a key's value, and first writes `value` if it has none. The write is conditional, so a stale
+    /// leader cannot make a key look absent.
+    pub async fn get_or_insert(&self, key: &str, value: &str) -> Result<String, Failure> {
+        let number = match self.read_from_leader(key).await.ok_or(Failure::Absent)?.entry {
+            Some(Entry { value: Some(stored), .. }) => return Ok(stored),
+            entry => entry.map_or(0, |entry| entry.number),
+        };
+        self.write(key, value, Some(number)).await.map(|_| value.to_owned())
+    }
+
     /// Like [`Bucket::read`], but also asks the stream's leader and takes the newer entry. Neither is enough
     /// alone: a follower with a damaged file claims to be up to date although it lacks entries, and a deposed
     /// leader lacks the newest ones.
-    pub async fn read_with_leader(&self, key: &str) -> Result<Option<KeyView>, Failure> {
+    pub async fn read_with_leader(&self, key: &str, has_id: bool) -> Result<Option<KeyView>, Failure> {
         if !self.is_replicated {
-            return self.read(key).await;
+            return self.read(key, has_id).await;
         }
         let (replica, leader) =
-            tokio::try_join!(self.read(key), async { Ok(self.read_from_leader(key).await) })?;
+            tokio::try_join!(self.read(key, has_id), async { Ok(self.read_from_leader(key).await) })?;
         Ok(replica.zip(leader).map(|(replica, leader)| KeyView {
             up_to: replica.up_to.max(leader.up_to),
+            id: replica.id,
             entry: leader.entry.into_iter().chain(replica.entry).max_by_key(|entry| entry.number),
         }))
     }
@@ -249,18 +273,18 @@ impl Bucket {
         let reply = self.jetstream.client.send_request(subject, request).await.ok()?;
         let reply: Reply = serde_json::from_slice(&reply.payload).ok()?;
         let Some(StoredMessage { seq, data }) = reply.message else {
-            return (reply.error?.err_code == NO_MESSAGE_FOUND).then_some(KeyView { entry: None, up_to: 0 });
+            return (reply.error?.err_code == NO_MESSAGE_FOUND).then(KeyView::default);
         };
         let value = data.and_then(|data| String::from_utf8(BASE64_STANDARD.decode(data).ok()?).ok());
-        Some(KeyView { entry: Some(Entry { number: seq, value }), up_to: seq })
+        Some(KeyView { entry: Some(Entry { number: seq, value }), up_to: seq, id: 0 })
     }
 
-    /// Reads a key from any replica. Returns `None` if the replica is empty or does not reply in time.
-    pub async fn read(&self, key: &str) -> Result<Option<KeyView>, Failure> {
+    /// Reads a key from any replica. Returns `None` if the replica does not reply in time.
+    pub async fn read(&self, key: &str, has_id: bool) -> Result<Option<KeyView>, Failure> {
         let (answer, answered) = oneshot::channel();
         let number = self.reads.lock().unwrap_or_else(PoisonError::into_inner).open(answer);
-        // Also request the mark, so that the reply has a log position even if the key does not exist.
-        let keys = [key, MARK].map(|key| self.subject(key));
+        // The second key gives the reply a log position even if the first does not exist.
+        let keys = [key, if has_id { ID } else { MARK }].map(|key| self.subject(key));
         let request = json!({"multi_last": keys, "batch": keys.len()}).to_string();
         let subject = self.jetstream.api_subject(&format!("DIRECT.GET.KV_{}", self.name));
         let sent = self
@@ -275,13 +299,7 @@ impl Bucket {
         self.reads.lock().unwrap_or_else(PoisonError::into_inner).open.remove(&number);
         match seen {
             Some(Ok(seen)) => Ok(Some(seen)),
-            Some(Err(NO_RESPONDERS)) => Err(Failure::Absent),
-            Some(Err(NOTHING_FOUND)) => {
-                // The bucket was purged, or this replica is still empty. Write a mark for the next attempt to
-                // find.
-                let _ = tokio::time::timeout(READ_TIMEOUT, self.mark()).await;
-                Ok(None)
-            }
+            Some(Err(NO_RESPONDERS | NOTHING_FOUND)) => Err(Failure::Absent),
             _ => Ok(None),
         }
     }
@@ -290,7 +308,7 @@ impl Bucket {
 impl Reads {
     fn open(&mut self, answer: oneshot::Sender<ReadResult>) -> u64 {
         self.last_id += 1;
-        self.open.insert(self.last_id, (None, answer));
+        self.open.insert(self.last_id, (KeyView::default(), answer));
         self.last_id
     }
 
@@ -299,17 +317,18 @@ impl Reads {
         let number = message.subject.rsplit('.').next()?.parse().ok()?;
         let header = |name: &str| message.headers.as_ref()?.get(name).map(|value| value.as_str());
         if let Some(status) = message.status {
-            let (entry, answer) = self.open.remove(&number)?;
+            let (view, answer) = self.open.remove(&number)?;
             let up_to = header("Nats-UpTo-Sequence").and_then(|number| number.parse().ok());
             let up_to = up_to.filter(|_| status.as_u16() == END_OF_BATCH);
-            let _ = answer.send(up_to.map(|up_to| KeyView { entry, up_to }).ok_or(status.as_u16()));
+            let _ = answer.send(up_to.map(|up_to| KeyView { up_to, ..view }).ok_or(status.as_u16()));
             return Some(());
         }
-        if header("Nats-Subject")?.rsplit('.').next() != Some(MARK) {
-            let value = String::from_utf8(message.payload.to_vec()).ok();
-            let value = value.filter(|_| header("KV-Operation").is_none());
-            let entry = Entry { number: header("Nats-Sequence")?.parse().ok()?, value };
-            self.open.get_mut(&number)?.0 = Some(entry);
+        let view = &mut self.open.get_mut(&number)?.0;
+        let value =
+            String::from_utf8(message.payload.to_vec()).ok().filter(|_| header("KV-Operation").is_none());
+        match header("Nats-Subject")?.rsplit('.').next() {
+            Some(MARK | ID) => view.id = value?.parse().ok()?,
+            _ => view.entry = Some(Entry { number: header("Nats-Sequence")?.parse().ok()?, value }),
         }
         Some(())
     }

@@ -11,12 +11,13 @@
 //! the difference: its sequence number exceeds all acknowledged ones, unless entries were lost.
 
 mod bucket;
+mod checks;
 mod jetstream;
+mod position;
 mod setup;
 
-use std::collections::BTreeSet;
+use std::path::PathBuf;
 use std::sync::atomic::AtomicU64;
-use std::sync::atomic::Ordering::SeqCst;
 use std::sync::{Arc, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -28,8 +29,11 @@ use glomers_services::{NAMES, Unanswered, in_reply_to};
 use tokio::sync::{Mutex, OnceCell, Semaphore, mpsc};
 
 use self::bucket::{Bucket, Entry, Failure, KeyView};
+use self::checks::Checks;
 pub(super) use self::jetstream::JetStream;
+use self::position::Position;
 use super::health::Health;
+use super::membership::NodeList;
 use super::metrics::Metrics;
 use super::outcomes::{Activity, ErrorReply};
 
@@ -48,9 +52,6 @@ const MAX_BACKOFF: Duration = Duration::from_millis(50);
 
 /// How long a read waits for replicas to catch up before it checks whether the log has become shorter.
 const MAX_LAG: Duration = Duration::from_millis(200);
-
-/// The minimum time between two lookups of a bucket that does not respond.
-const LOOKUP_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The minimum time between two warnings about a failing service.
 const WARNING_INTERVAL: Duration = Duration::from_secs(10);
@@ -77,6 +78,15 @@ pub enum Consistency {
     Eventual,
 }
 
+/// The node that uses a service.
+#[derive(Clone, Default)]
+pub(super) struct Owner {
+    pub list: Option<NodeList>,
+    /// Its directory under `--data`.
+    pub folder: Option<PathBuf>,
+    pub health: Health,
+}
+
 /// One node's handle to the four services.
 #[derive(Clone)]
 pub(super) struct Services {
@@ -94,15 +104,19 @@ impl Services {
         jetstream: &JetStream,
         cluster: &str,
         metrics: Metrics,
-        health: Health,
+        owner: &Owner,
         warn: &mpsc::Sender<String>,
     ) -> (Services, mpsc::Receiver<ServiceReply>) {
         let (sender, service_replies) = mpsc::channel(MAX_IN_FLIGHT);
-        let all = NAMES
-            .map(|name| Service::on(jetstream.clone(), cluster, name, Consistency::of(name), warn.clone()));
+        let service =
+            |name| Service::on(jetstream.clone(), cluster, name, Consistency::of(name), owner, warn.clone());
+        let all = Arc::new(NAMES.map(service));
+        for (index, all) in std::iter::repeat_n(Arc::clone(&all), NAMES.len()).enumerate() {
+            tokio::spawn(async move { all[index].watch().await });
+        }
         let in_flight = Arc::new(Semaphore::new(MAX_IN_FLIGHT));
         (
-            Services { all: Arc::new(all), service_replies: sender, in_flight, metrics, health },
+            Services { all, service_replies: sender, in_flight, metrics, health: owner.health.clone() },
             service_replies,
         )
     }
@@ -174,17 +188,18 @@ pub struct Service {
     bucket: OnceCell<Bucket>,
     bucket_name: String,
     consistency: Consistency,
-    /// The highest sequence number that this node has observed.
-    seen: AtomicU64,
+    owner: Owner,
+    position: std::sync::Mutex<Position>,
+    /// The file of the position.
+    file: Option<PathBuf>,
     /// The sequence number of the latest mark, and the time at which its write began.
     mark: Mutex<(u64, Instant)>,
-    /// The time and the result of the last lookup of an unresponsive bucket.
-    last_lookup: Mutex<Option<(Instant, Result<(), String>)>>,
+    checks: Mutex<Checks>,
+    /// The number of the connection on which the last check passed, or `u64::MAX`.
+    checked_on: AtomicU64,
     warn: mpsc::Sender<String>,
     /// When the last failure was logged, for rate limiting.
     warned: std::sync::Mutex<Option<Instant>>,
-    /// The warnings about the bucket's configuration that have been logged.
-    setup_warnings: Mutex<BTreeSet<String>>,
 }
 
 impl Service {
@@ -196,7 +211,7 @@ impl Service {
         consistency: Consistency,
         warn: mpsc::Sender<String>,
     ) -> Service {
-        Service::on(JetStream::new(client, None), cluster, name, consistency, warn)
+        Service::on(JetStream::new(client, None), cluster, name, consistency, &Owner::default(), warn)
     }
 
     fn on(
@@ -204,20 +219,24 @@ impl Service {
         cluster: &str,
         name: &str,
         consistency: Consistency,
+        owner: &Owner,
         warn: mpsc::Sender<String>,
     ) -> Service {
+        let file = owner.folder.as_ref().map(|folder| folder.join(format!("{name}.position")));
         Service {
             jetstream,
             name: name.to_owned(),
             bucket: OnceCell::new(),
             bucket_name: format!("{cluster}_{name}"),
             consistency,
-            seen: AtomicU64::new(0),
+            owner: owner.clone(),
+            position: Position::load(file.as_ref()).into(),
+            file,
             mark: Mutex::new((0, Instant::now())),
-            last_lookup: Mutex::default(),
+            checks: Mutex::default(),
+            checked_on: AtomicU64::new(u64::MAX),
             warn,
             warned: std::sync::Mutex::default(),
-            setup_warnings: Mutex::default(),
         }
     }
 
@@ -242,20 +261,7 @@ impl Service {
     /// Serves `lin-tso`. The timestamp is the sequence number of a new entry, which exceeds all earlier ones.
     async fn timestamp(&self) -> Result<String, Failure> {
         let bucket = self.bucket().await?;
-        let seen = self.seen.load(SeqCst);
-        let mut number = bucket.mark().await?;
-        // A log that was restored from a backup would repeat timestamps. It holds no data, so it can safely
-        // skip ahead to the current time.
-        if number <= seen && bucket.skip_to(setup::now_us().max(seen + 1)).await.is_ok() {
-            number = bucket.mark().await?;
-        }
-        if number <= seen {
-            let name = &self.bucket_name;
-            return Err(Failure::Refused(format!(
-                "the bucket {name} was restored, and would repeat timestamps; delete it"
-            )));
-        }
-        self.record_seen(number);
+        let number = self.append(bucket, bucket.mark()).await?;
         Ok(format!(r#"{{"type":"ts_ok","ts":{number}}}"#))
     }
 
@@ -267,7 +273,7 @@ impl Service {
         let alias = bucket.alias(&key);
         let stored_key = alias.as_ref().unwrap_or(&key);
         if let Operation::Write(value) = operation {
-            self.track_end(bucket.write(stored_key, &value.to_string(), None)).await?;
+            self.write(bucket, stored_key, value, None).await?;
             return Ok(operation.apply(None).reply);
         }
         let is_linearizable = self.consistency == Consistency::Linearizable;
@@ -277,10 +283,10 @@ impl Service {
         let mut at_least = match self.consistency {
             Consistency::Linearizable if is_proved => self.mark(bucket).await?,
             Consistency::Eventual => 0,
-            _ => self.seen.load(SeqCst),
+            _ => self.position().seen,
         };
         loop {
-            let KeyView { mut entry, up_to } = self.read(bucket, stored_key, &mut at_least).await?;
+            let KeyView { mut entry, up_to, .. } = self.read(bucket, stored_key, &mut at_least).await?;
             // On a server with a raised `max_control_line`, an earlier release may have stored the long key
             // itself.
             if entry.is_none()
@@ -300,12 +306,12 @@ impl Service {
             let outcome = operation.apply(current.as_ref());
             match outcome.written {
                 None if is_proved => {
-                    self.record_seen(up_to);
+                    self.position().advance(up_to);
                     return Ok(outcome.reply);
                 }
                 None => (at_least, is_proved) = (self.mark(bucket).await?, true),
                 Some(value) => {
-                    match self.track_end(bucket.write(stored_key, &value.to_string(), Some(number))).await {
+                    match self.write(bucket, stored_key, &value, Some(number)).await {
                         Ok(_) => return Ok(outcome.reply),
                         // The read was stale. Retry on a replica that has more of the log.
                         Err(Failure::Conflict) => at_least = at_least.max(up_to + 1),
@@ -329,149 +335,86 @@ impl Service {
             let began = Instant::now();
             // Retry after a timeout. An extra mark is harmless, and a lost one must not block the waiting
             // reads.
-            if let Ok(number) = tokio::time::timeout(MARK_TIMEOUT, self.track_end(bucket.end())).await {
+            if let Ok(number) = tokio::time::timeout(MARK_TIMEOUT, self.end(bucket)).await {
                 *newest = (number?, began);
                 return Ok(newest.0);
             }
         }
     }
 
-    /// Records that this node has observed the log up to sequence number `number`.
-    fn record_seen(&self, number: u64) {
-        self.seen.fetch_max(number, SeqCst);
-    }
-
-    /// Runs an operation that returns the end of the log, and records that position. If it has moved
-    /// backwards, the bucket was restored, so this warns and continues from there.
-    async fn track_end(&self, operation: impl Future<Output = Result<u64, Failure>>) -> Result<u64, Failure> {
-        let seen = self.seen.load(SeqCst);
-        let end = operation.await?;
-        if end < seen && self.seen.compare_exchange(seen, end, SeqCst, SeqCst).is_ok() {
-            let _ = self.warn.try_send(format!(
-                "the bucket {} was restored or replaced, so its latest writes are lost; continuing with its current contents",
-                self.bucket_name
-            ));
-        }
-        self.record_seen(end);
-        Ok(end)
-    }
-
-    /// Finds or creates the bucket, and returns whether it is new.
-    async fn prepare(&self) -> Result<bool, String> {
-        let prepared = setup::prepare(&self.jetstream, &self.bucket_name, self.bucket.initialized()).await?;
-        let mut logged = self.setup_warnings.lock().await;
-        for warning in prepared.warnings.into_iter().filter(|warning| logged.insert(warning.clone())) {
-            let _ = self.warn.try_send(warning);
-        }
-        Ok(prepared.is_new)
-    }
-
-    async fn bucket(&self) -> Result<&Bucket, Failure> {
-        let asked = Instant::now();
-        let open = || async {
-            // Calls that waited for a failed attempt share its error. Otherwise they would time out without a
-            // reason.
-            let mut last = self.last_lookup.lock().await;
-            if let Some((ended, Err(reason))) = &*last
-                && *ended > asked
-            {
-                return Err(Failure::Refused(reason.clone()));
-            }
-            if let Err(reason) = self.prepare().await {
-                *last = Some((Instant::now(), Err(reason.clone())));
-                return Err(Failure::Refused(reason));
-            }
-            *last = None;
-            drop(last);
-            let bucket =
-                Bucket::open(&self.jetstream, self.bucket_name.clone()).await.map_err(Failure::Refused)?;
-            let began = Instant::now();
-            // Start from the end of the log, which covers all that this node saw before a restart. Retry
-            // briefly, because a new bucket has no leader yet.
-            let mark = loop {
-                match bucket.end().await {
-                    Err(Failure::Absent) if began.elapsed() < MARK_TIMEOUT => {
-                        tokio::time::sleep(MAX_BACKOFF).await
-                    }
-                    mark => break mark?,
+    /// Returns a position at or after every entry that was acknowledged before this call. It writes a mark to
+    /// find one, or asks the only replica if JetStream is full.
+    async fn end(&self, bucket: &Bucket) -> Result<u64, Failure> {
+        let seen = self.position().seen;
+        match self.append(bucket, bucket.mark()).await {
+            Err(full @ Failure::Full(_)) => match bucket.end_of_only_replica().await.ok_or(full)? {
+                end if end < seen => Err(self.lose(bucket).await),
+                end => {
+                    self.position().advance(end);
+                    Ok(end)
                 }
-            };
-            self.record_seen(mark);
-            Ok(bucket)
-        };
-        self.bucket.get_or_try_init(open).await
+            },
+            mark => mark,
+        }
+    }
+
+    /// Runs a write, and records its sequence number. That exceeds all earlier ones, unless entries were lost.
+    async fn append(
+        &self,
+        bucket: &Bucket,
+        write: impl Future<Output = Result<u64, Failure>>,
+    ) -> Result<u64, Failure> {
+        let seen = self.position().seen;
+        let number = write.await?;
+        if number <= seen {
+            return Err(self.lose(bucket).await);
+        }
+        self.position().advance(number);
+        Ok(number)
+    }
+
+    async fn write(
+        &self,
+        bucket: &Bucket,
+        key: &str,
+        value: &Value,
+        expected: Option<u64>,
+    ) -> Result<u64, Failure> {
+        match self.append(bucket, bucket.write(key, &value.to_string(), expected)).await {
+            // The write that reveals a loss has taken effect.
+            Err(Failure::Refused(loss)) => Err(Failure::Unknown(loss)),
+            written => written,
+        }
     }
 
     /// Converts the outcome of a request to the body of its reply, and logs failures.
     async fn reply_body(&self, outcome: Result<String, Failure>) -> String {
-        let outcome = match outcome {
-            Err(Failure::Absent) => self.find_or_recreate_bucket().await.and(Err(Failure::Absent)),
-            outcome => outcome,
-        };
-        let (code, text) = match outcome {
+        let failure = match outcome {
             Ok(reply) => return reply,
-            // This is normal during a leader election, so it is not logged here.
-            Err(Failure::Absent) => {
-                return kv::error(ErrorCode::TEMPORARILY_UNAVAILABLE, "the service has no leader");
-            }
-            Err(Failure::Refused(text)) => (ErrorCode::TEMPORARILY_UNAVAILABLE, text),
-            Err(Failure::TooLarge(text)) => (ErrorCode::MALFORMED_REQUEST, text),
-            Err(Failure::Unknown(text) | Failure::Full(text)) => (ErrorCode::CRASH, text),
-            Err(Failure::Conflict) => {
-                (ErrorCode::CRASH, "the write conflicted with a concurrent write".to_owned())
-            }
+            Err(Failure::Absent) => self.check().await.err().unwrap_or(Failure::Absent),
+            Err(failure) => failure,
         };
-        self.warn(&text);
+        // This is normal during a leader election, so it is not logged here.
+        let is_absent = matches!(failure, Failure::Absent);
+        let (code, text) = failure.describe();
+        if !is_absent {
+            self.warn(&text);
+        }
         kv::error(code, &text)
     }
 
-    /// Looks up a bucket that does not respond. If it no longer exists, recreates it, and returns an error
-    /// that reports the data loss.
-    async fn find_or_recreate_bucket(&self) -> Result<(), Failure> {
-        let mut last = self.last_lookup.lock().await;
-        if let Some((searched, found)) = &*last
-            && searched.elapsed() < LOOKUP_INTERVAL
-        {
-            return found.clone().map_err(Failure::Refused);
-        }
-        let name = &self.bucket_name;
-        let found = match self.prepare().await {
-            Ok(true) if self.bucket.initialized() => {
-                // Reset the rate limit, because data loss must always be logged.
-                *self.warned.lock().unwrap_or_else(PoisonError::into_inner) = None;
-                Err(format!(
-                    "the bucket {name} no longer existed, so all of its data is lost; it has been \
-                     recreated empty"
-                ))
-            }
-            Ok(_) => {
-                if last.as_ref().is_some_and(|(at, found)| found.is_ok() && at.elapsed() < WARNING_INTERVAL) {
-                    self.warn(&format!(
-                        "the bucket {name} has no leader; check that a majority of the NATS servers is \
-                         running"
-                    ));
-                }
-                Ok(())
-            }
-            Err(reason) => Err(reason),
-        };
-        if let Err(text) = &found {
-            self.warn(text);
-        }
-        *last = Some((Instant::now(), found.clone()));
-        found.map_err(Failure::Refused)
-    }
-
-    /// Retries a read until a replica has the log up to `at_least`. Lowers `at_least` if a restore has
-    /// shortened the log.
+    /// Retries a read until a replica of the right bucket has the log up to `at_least`. Lowers `at_least` if it
+    /// is beyond the end of the log.
     async fn read(&self, bucket: &Bucket, key: &str, at_least: &mut u64) -> Result<KeyView, Failure> {
         let (mut backoff, mut checked) = (MIN_BACKOFF, Instant::now());
         loop {
+            let id = self.position().id;
             let seen = match self.consistency {
-                Consistency::Eventual => bucket.read(key).await,
-                _ => bucket.read_with_leader(key).await,
+                Consistency::Eventual => bucket.read(key, id != 0).await,
+                _ => bucket.read_with_leader(key, id != 0).await,
             };
             match seen {
+                Ok(Some(seen)) if seen.id != id => self.check().await?,
                 Ok(Some(seen)) if seen.up_to >= *at_least => return Ok(seen),
                 Ok(Some(_)) if checked.elapsed() >= MAX_LAG => {
                     if let Ok(Ok(end)) = tokio::time::timeout(MARK_TIMEOUT, self.mark(bucket)).await {
@@ -479,11 +422,12 @@ impl Service {
                     }
                     checked = Instant::now();
                 }
-                Err(Failure::Absent) => self.find_or_recreate_bucket().await?,
+                Err(Failure::Absent) => self.check().await?,
                 _ => check_version(&self.jetstream.client).map_err(Failure::Refused)?,
             }
             tokio::time::sleep(backoff).await;
             backoff = MAX_BACKOFF.min(backoff * 2);
+            self.bucket().await?;
         }
     }
 

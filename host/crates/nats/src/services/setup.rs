@@ -11,6 +11,7 @@ use super::jetstream::{ApiError, JetStream};
 const NO_SUITABLE_PEERS: u32 = 10005;
 const INSUFFICIENT_STORAGE: u32 = 10047;
 const STREAM_NAME_IN_USE: u32 = 10058;
+pub(super) const STREAM_NOT_FOUND: u32 = 10059;
 const REPLICAS_NEED_A_CLUSTER: u32 = 10074;
 const MAX_BYTES_REQUIRED: u32 = 10113;
 const NO_TIER_FOR_REPLICAS: u32 = 10120;
@@ -33,34 +34,6 @@ const MIN_BYTES: u64 = 64 << 10;
 /// it free.
 const SHARES: u64 = 8;
 
-/// The result of finding or creating a bucket.
-#[derive(Default)]
-pub(super) struct Prepared {
-    pub is_new: bool,
-    /// Facts about its configuration that the operator should know.
-    pub warnings: Vec<String>,
-}
-
-/// Finds or creates a bucket. `was_open` is set if this node has used the bucket before.
-pub(super) async fn prepare(jetstream: &JetStream, name: &str, was_open: bool) -> Result<Prepared, String> {
-    if let Ok(info) = look_up(jetstream, name).await {
-        return adopt(jetstream, name, &info["config"]).await;
-    }
-    match create(jetstream, name, was_open).await {
-        // The bucket exists, but probably has no leader. A second lookup would only delay the callers'
-        // errors.
-        Err(error) if error.err_code == STREAM_NAME_IN_USE && was_open => Ok(Prepared::default()),
-        // Another node was quicker, the bucket has no leader, or this user may not look it up.
-        Err(error) if error.err_code == STREAM_NAME_IN_USE => match look_up(jetstream, name).await {
-            Ok(info) => adopt(jetstream, name, &info["config"]).await,
-            Err(_) => Ok(Prepared::default()),
-        },
-        created => {
-            created.map_err(|error| format!("cannot find or create the bucket {name}: {}", error.description))
-        }
-    }
-}
-
 /// The configuration and the state of a bucket's stream.
 pub(super) async fn look_up(jetstream: &JetStream, name: &str) -> Result<Value, ApiError> {
     jetstream.request(&format!("STREAM.INFO.KV_{name}"), &json!({}), LOOKUP_TIMEOUT).await
@@ -71,15 +44,15 @@ pub(super) fn now_us() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_micros() as u64
 }
 
-async fn adopt(jetstream: &JetStream, name: &str, config: &Value) -> Result<Prepared, String> {
+/// Checks a bucket's configuration, and returns the facts about it that the operator should know.
+pub(super) async fn adopt(jetstream: &JetStream, name: &str, config: &Value) -> Result<Vec<String>, String> {
     if let Some(defect) = defect(name, config) {
         return Err(format!(
             "the bucket {name} cannot be used, because {defect}; correct the stream KV_{name}, or choose another --cluster"
         ));
     }
-    let mut warnings: Vec<_> = risks(config)
-        .map(|risk| format!("the bucket {name} can lose acknowledged writes, because {risk}"))
-        .collect();
+    let expiry = || format!("the bucket {name} drops old values, because its keys expire (max_age, or TTL)");
+    let mut warnings = Vec::from_iter(limit(config, "max_age").map(|_| expiry()));
     // The services need direct reads, because only those report the log position that they reflect.
     if config["allow_direct"] == false {
         let mut config = config.clone();
@@ -92,10 +65,10 @@ async fn adopt(jetstream: &JetStream, name: &str, config: &Value) -> Result<Prep
             "enabled allow_direct on the bucket {name}, because the service needs direct reads"
         ));
     }
-    Ok(Prepared { is_new: false, warnings })
+    Ok(warnings)
 }
 
-/// Describes the first setting that makes a stream unusable as a key-value store, if there is one.
+/// Describes the first setting that makes a stream unusable as a key-value store or lets it lose writes, if there is one.
 fn defect(name: &str, config: &Value) -> Option<String> {
     let keys = format!("$KV.{name}.>");
     let has_keys = config["subjects"]
@@ -103,6 +76,7 @@ fn defect(name: &str, config: &Value) -> Option<String> {
         .into_iter()
         .flatten()
         .any(|it| *it == keys || *it == format!("$KV.{name}.*"));
+    let is_limited = limit(config, "max_bytes").or(limit(config, "max_msgs")).is_some();
     let defects = [
         (config["mirror"].is_object(), "it is a mirror"),
         (!has_keys, &format!("its subjects do not include {keys}")),
@@ -112,36 +86,24 @@ fn defect(name: &str, config: &Value) -> Option<String> {
         (config["discard_new_per_subject"] == true, "it has discard_new_per_subject"),
         (config["subject_transform"].is_object(), "it has a subject_transform"),
         (config["allow_msg_counter"] == true, "it has allow_msg_counter"),
+        (config["persist_mode"] == "async", "its persist_mode is async, which loses acknowledged writes"),
+        (config["storage"] == "memory", "its storage is memory, which loses acknowledged writes"),
+        (config["discard"] == "old" && is_limited, "it discards old keys when it is full"),
     ];
     defects.into_iter().find_map(|(applies, text)| applies.then(|| text.to_owned()))
 }
 
-/// Describes the settings that can make a bucket lose keys. They are only warnings, because an operator may
-/// intend them.
-fn risks(config: &Value) -> impl Iterator<Item = &'static str> {
-    let is_limited = |field| limit(config, field).is_some();
-    let risks = [
-        (is_limited("max_age"), "its keys expire (max_age, or TTL)"),
-        (config["storage"] == "memory", "its storage is memory"),
-        (
-            config["discard"] == "old" && (is_limited("max_bytes") || is_limited("max_msgs")),
-            "it discards old keys when it is full",
-        ),
-    ];
-    risks.into_iter().filter_map(|(applies, text)| applies.then_some(text))
-}
-
 /// Reads a limit, or returns `None` for "unlimited", which JetStream writes as 0 or -1.
-fn limit(object: &Value, field: &str) -> Option<u64> {
+pub(super) fn limit(object: &Value, field: &str) -> Option<u64> {
     object[field].as_u64().filter(|limit| *limit > 0)
 }
 
 /// Creates a bucket. If the servers or the account cannot support the preferred configuration, it retries
-/// with fewer replicas or a size limit.
-async fn create(jetstream: &JetStream, name: &str, is_lost: bool) -> Result<Prepared, ApiError> {
-    // Round the time, so that nodes that start together request the same configuration. The replacement of a
-    // lost bucket uses the exact time, so that it reuses no sequence number.
-    let first = if is_lost { now_us() } else { now_us() / START_WINDOW_US * START_WINDOW_US };
+/// with fewer replicas or a size limit, and returns warnings. It succeeds if another node was quicker.
+pub(super) async fn create(jetstream: &JetStream, name: &str) -> Result<Vec<String>, ApiError> {
+    // Timestamps are sequence numbers, so their bucket must start after any that it replaces.
+    let first =
+        if name.ends_with("lin-tso") { now_us() } else { now_us() / START_WINDOW_US * START_WINDOW_US };
     let mut replicas = if jetstream.is_single_server() { 1 } else { REPLICAS };
     let (mut max_bytes, mut warnings) = (None, Vec::new());
     let endpoint = format!("STREAM.CREATE.KV_{name}");
@@ -153,6 +115,7 @@ async fn create(jetstream: &JetStream, name: &str, is_lost: bool) -> Result<Prep
             error.err_code == INSUFFICIENT_STORAGE || error.description.contains("insufficient storage");
         let is_server_down = error.description.contains("offline");
         match (error.err_code, max_bytes) {
+            (STREAM_NAME_IN_USE, _) => return Ok(Vec::new()),
             (MAX_BYTES_REQUIRED, None) => max_bytes = Some(allowed_bytes(jetstream, replicas).await?),
             (_, Some(bytes)) if lacks_space && bytes > MIN_BYTES => max_bytes = Some(bytes / SHARES),
             (REPLICAS_NEED_A_CLUSTER, _) if replicas > 1 => replicas = 1,
@@ -170,7 +133,7 @@ async fn create(jetstream: &JetStream, name: &str, is_lost: bool) -> Result<Prep
         }
     }
     warnings.extend(max_bytes.map(|bytes| format!("the bucket {name} is limited to {bytes} bytes, because the account requires a limit; for more, raise max_bytes of the stream KV_{name}")));
-    Ok(Prepared { is_new: true, warnings })
+    Ok(warnings)
 }
 
 fn config(name: &str, first_seq: u64, replicas: u64, max_bytes: Option<u64>) -> Value {
