@@ -165,8 +165,16 @@ impl Corpus {
         let before: Progress = serde_json::from_str(&text)
             .with_context(|| format!("{} is not a hunt progress file", file.display()))?;
         let flags = stored::without_retired(&before.flags);
+        // Older hunts recorded `--strict=answers`, which is the default.
+        let is_same = |mut spec: TestSpec| {
+            let is_default = |spec: &TestSpec| spec.strict != Some(glomers_simulator::Strict::All);
+            if is_default(&spec) && is_default(&self.spec) {
+                spec.strict = self.spec.strict;
+            }
+            spec == self.spec
+        };
         ensure!(
-            flags.parse().is_ok_and(|spec: TestSpec| spec == self.spec),
+            flags.parse().is_ok_and(is_same),
             "{} belongs to a hunt with different flags (`{flags}`); use another directory",
             self.folder.display()
         );

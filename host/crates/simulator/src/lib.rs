@@ -77,11 +77,11 @@ pub use self::run::live;
 #[doc(hidden)]
 pub use self::run::notes::of_entries as notes_of_entries;
 
-/// The additional checks that can fail a run which Maelstrom's checkers accept.
+/// The values of `--strict`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Strict {
-    /// Rejects replies that no correct system gives.
+    /// Rejects replies that no correct system gives, as every test does.
     Answers,
     /// Like `Answers`, and also rejects output after which Maelstrom would stop reading a node.
     All,
@@ -117,7 +117,7 @@ pub struct Test {
     pub start_spread_ns: u64,
     /// A runnable node waits for a time drawn uniformly from below this bound, as on an overloaded machine.
     pub scheduling_jitter_ns: u64,
-    /// The checks that apply in addition to Maelstrom's.
+    /// Whether the run also fails on output after which Maelstrom would stop reading a node.
     pub strict: Option<Strict>,
     /// Whether node states are recorded, and which invariants they must satisfy.
     pub inspection: Inspection,

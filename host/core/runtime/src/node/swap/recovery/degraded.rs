@@ -59,7 +59,7 @@ pub fn begin<E: Environment>(
 /// Marks the node as degraded, and reports that unless it was degraded already.
 pub fn declare<E: Environment>(node: &mut Node<E>, reason: &str, retry: Retry) {
     let trap = node.swapper.recovery_mut().failure(reason);
-    if let Health::RollingBack(recovery) = node.swapper.health() {
+    if let Health::RollingBack(_) = node.swapper.health() {
         reports::degradation(node, trap.clone());
     }
     node.swapper.degrade(trap.reason, retry);
