@@ -88,6 +88,6 @@ impl Reporter {
         // The test may kill the node before it has rolled back.
         let crash = node.first_crash().filter(|_| node.degradation().is_none());
         let is_new = !std::mem::replace(&mut self.has_reported_crash, crash.is_some());
-        crash.filter(|_| is_new).map_or(Ok(()), |(trap, _)| SwapReport::Crashed(trap.clone().into()).write())
+        crash.filter(|_| is_new).map_or(Ok(()), |trap| SwapReport::Crashed(trap.clone().into()).write())
     }
 }
