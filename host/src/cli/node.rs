@@ -111,7 +111,8 @@ pub(super) struct Running {
     ///
     /// Each node uses a subdirectory with its own name, so nodes can share DIR. Clusters can share DIR too,
     /// because `host serve` adds a directory level for the cluster name. The default is $GLOMERS_DATA. If
-    /// that variable is unset, the disk is in memory and is lost when the process exits.
+    /// that variable is unset, `host serve` refuses a plugin that uses the disk, and other nodes keep the
+    /// disk in memory.
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
 

@@ -9,6 +9,7 @@ use super::Repository;
 #[test]
 fn a_repository_without_a_solution_fails_and_bundled_plugins_need_a_request() {
     let repository = Repository::new("echo");
+    fs::remove_dir_all(repository.path("echo")).unwrap();
     repository.write("empty/.git/HEAD", "");
     repository.write("empty/docs/README.md", "");
     plugin("echo");
