@@ -6,10 +6,10 @@ use std::path::Path;
 use std::process::Command;
 
 use glomers_test_support::host_executable;
-use glomers_test_support::process::output;
+use glomers_test_support::process::output_within;
 use glomers_test_support::tools::with_language;
 
-use super::support::{call, new_project};
+use super::support::{PATIENCE, call, new_project};
 
 /// Writes wheels, source archives and directories. Building the package `NAME` creates the file `ran-NAME`.
 const PACKAGES: &str = r#"
@@ -92,13 +92,14 @@ fn shell(directory: &Path, command: &str) -> (bool, String) {
         std::env::var("PATH").unwrap()
     );
     let mut shell = Command::new("sh");
-    let output = output(
+    let output = output_within(
         shell
             .args(["-c", command])
             .current_dir(directory)
             .env("PATH", path)
             .env_remove("VIRTUAL_ENV")
             .env("PIP_NO_CACHE_DIR", "1"),
+        PATIENCE,
     );
     (output.status.success(), String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
 }
@@ -332,11 +333,15 @@ fn plugins_and_programs_find_editable_installs() {
                 ("__editable___b_1_finder.py", &mapping),
             ],
         );
-        write(place.path(), &[("b/code/__init__.py", "from .inner import V"), ("b/setup.py", "")]);
+        // The host caches the imports of this much source.
+        let package = "from .inner import V\n".to_owned() + &"#".repeat(200 << 10);
+        write(place.path(), &[("b/code/__init__.py", &package), ("b/setup.py", "")]);
         for value in [1, 22] {
             let text = format!("V = {value}");
-            let files = ["a/src/nested/__init__.py", "b/code/inner.py", "b/one.py", "c/__init__.py"];
+            let files =
+                ["a/src/nested/__init__.py", &format!("b/code/v{value}.py"), "b/one.py", "c/__init__.py"];
             write(place.path(), &files.map(|it| (it, &*text)));
+            write(place.path(), &[("b/code/inner.py", &format!("from .v{value} import V"))]);
             let code = format!(
                 "import nested, flat, single, space.part\nassert nested.V == flat.V == single.V == space.part.V == {value}"
             );
@@ -386,6 +391,7 @@ fn a_component_and_an_image_contain_only_imported_modules() {
         let site = |path: &str| format!(".venv/lib/python3.12/site-packages/{path}");
         let secrets = [
             "settings.py",
+            "secrets.py",
             "scripts/upload.py",
             "rules/keys.py",
             "handlers/keys.py",
@@ -408,7 +414,7 @@ fn a_component_and_an_image_contain_only_imported_modules() {
                 (&site("installed/keys.py"), "KEY = '-SECRET-'"),
             ],
         );
-        let plugin = "import lazy\nfrom glomers import node\n@node.handler('echo')\nasync def echo(message):\n    \
+        let plugin = "import lazy, secrets\nfrom glomers import node\n@node.handler('echo')\nasync def echo(message):\n    \
             assert lazy.load('get')[1:] == [2, 3, 4]\n    CALL\n    \
             return {'type': 'echo_ok', 'echo': message.body['echo']}\n";
         let test = "host test -w echo --node-count 1 --time-limit 1 --plugin .";

@@ -1,8 +1,10 @@
 //! Reads the imports of a Python file from its tokens. The machine's Python may not know the file's syntax, and
 //! would take too long to start.
 
+use serde::{Deserialize, Serialize};
+
 /// How sure it is that code runs an import, and fails without its module.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) enum Need {
     /// It is for another operating system, in an unused function, or optional in an installed package.
     Unlikely,

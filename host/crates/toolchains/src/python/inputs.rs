@@ -78,7 +78,7 @@ impl Inputs {
             let search = Vec::from_iter((0..=roots.len()).map(|index| PathBuf::from(format!("/{index}"))));
             let mut modules = Modules::new([&own].into_iter().chain(roots), search.clone(), search);
             modules.has_metadata = true;
-            modules.walk([mounted(0, entry.as_ref()).into()]).map(|()| modules)
+            modules.starting_at(mounted(0, entry.as_ref()).into())
         })?;
         let is_needed = modules.missing.values().any(|need| *need == Need::Certain);
         ensure!(!found.has_failed || !is_needed, found.notes.join("\n"));

@@ -269,7 +269,7 @@ def provide(state: Selection, missing: dict[str, int]) -> None:
     """Adds the safest requirements that provide some of the missing modules: wheels first, then source trees."""
     others = [key for key in entries if key not in state.chosen]
     similar = [key for key in others if any(normalized(module.partition(".")[0]) in name_of(key) for module in missing)]
-    sources = [([], key, modules, UNLIKELY) for key, modules in state.deferred.items()]
+    sources: list[tuple[list[str], str, list[str], int]] = [([], key, modules, UNLIKELY) for key, modules in state.deferred.items()]
     need = max(missing.values(), default=UNLIKELY)
     # The optional imports of a virtual environment's packages are no reason to download anything else.
     for group in similar, [key for key in others if key not in similar and (need > UNLIKELY or state.chosen or directory_of(key))]:

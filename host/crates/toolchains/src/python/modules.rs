@@ -1,11 +1,16 @@
 //! Follows the imports of a plugin or a program, and so decides which files its component or image contains.
 //! Paths are those that the guest sees. The search matches the finders in `sources.py` and in the programs' shim.
 
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
+use glomers_protocol::watch::Stamp;
+use glomers_runtime::guest::Cache;
+use glomers_runtime::sandbox::cache::record;
+use serde::{Deserialize, Serialize};
 
 use super::imports::{Import, Need, Statement, imports, literal, statements};
 use super::packages::Root;
@@ -25,9 +30,14 @@ const DYNAMIC_CALLS: [&str; 7] = ["globals", "locals", "vars", "getattr", "eval"
 pub(crate) const LEFT_OUT: &str = "by a computed name, so the build left it out; name it in an `import` statement, \
     or pass its literal name to `importlib.import_module`";
 
+/// Following the imports of less source than this is faster than storing the result.
+const MIN_CACHED_BYTES: usize = 100 << 10;
+
+#[derive(Serialize, Deserialize)]
 pub(crate) struct Module {
     /// The path on this machine.
     pub file: PathBuf,
+    #[serde(skip)]
     pub text: String,
     pub is_installed: bool,
     need: Need,
@@ -35,7 +45,7 @@ pub(crate) struct Module {
     is_broken: bool,
 }
 
-#[derive(Default)]
+#[derive(Default, Serialize, Deserialize)]
 pub(crate) struct Modules {
     /// The guest's files: a path there, the path on this machine, and whether that is installed.
     mounts: Vec<(PathBuf, PathBuf, bool)>,
@@ -52,6 +62,8 @@ pub(crate) struct Modules {
     pub is_dynamic: bool,
     pub files: BTreeMap<PathBuf, Module>,
     pending: Vec<PathBuf>,
+    /// The [`version`] of each path on this machine that the walk has looked at.
+    seen: RefCell<BTreeMap<String, String>>,
     /// The directories in which an import has found a module.
     pub used: BTreeSet<PathBuf>,
     /// The dotted names of the modules that nothing provides.
@@ -72,6 +84,19 @@ fn literals<'t>(tokens: impl IntoIterator<Item = &'t &'t str>) -> impl Iterator<
     tokens.into_iter().filter_map(|it| literal(it))
 }
 
+/// A value that changes with a file's contents, or with a directory's entries.
+fn version(path: &Path) -> String {
+    format!("{:?}", Stamp::of(path).map(|stamp| (stamp, crate::inputs::modified(path))))
+}
+
+fn read(file: &Path) -> Result<String> {
+    let bytes = fs::read(file).with_context(|| format!("cannot read {}", file.display()))?;
+    // Python accepts other encodings if the file declares one, and Latin-1 is the usual one.
+    let text = String::from_utf8(bytes)
+        .unwrap_or_else(|error| error.as_bytes().iter().copied().map(char::from).collect());
+    Ok(text.trim_start_matches('\u{feff}').to_owned())
+}
+
 impl Modules {
     /// Prepares a walk through `roots`, which the guest sees at these `places`.
     pub fn new<'a>(
@@ -85,9 +110,41 @@ impl Modules {
         Modules { mounts: mounts.collect(), search, ..Modules::default() }
     }
 
+    /// Walks from the file `entry`, unless an earlier walk has seen the same files.
+    pub fn starting_at(mut self, entry: PathBuf) -> Result<Modules> {
+        let key = blake3::hash(&serde_json::to_vec(&(&self, &entry, env!("CARGO_PKG_VERSION")))?);
+        let stored =
+            record::load(&Cache::for_user(), &key).and_then(|json| serde_json::from_slice(&json).ok());
+        let is_current =
+            |it: &Modules| it.seen.borrow().iter().all(|(path, old)| *old == version(path.as_ref()));
+        if let Some(mut stored) = stored.filter(is_current) {
+            stored.files.values_mut().try_for_each(|it| read(&it.file).map(|text| it.text = text))?;
+            return Ok(stored);
+        }
+        self.walk([entry])?;
+        if self.bytes() > MIN_CACHED_BYTES {
+            record::store(&Cache::for_user(), &key, serde_json::to_vec(&self).ok().as_deref());
+        }
+        Ok(self)
+    }
+
+    pub fn bytes(&self) -> usize {
+        self.files.values().map(|it| it.text.len()).sum()
+    }
+
     /// Adds those of these files that exist, and everything that they import.
-    pub fn walk(&mut self, starts: impl IntoIterator<Item = PathBuf>) -> Result<()> {
+    pub(super) fn walk(&mut self, starts: impl IntoIterator<Item = PathBuf>) -> Result<()> {
         starts.into_iter().try_for_each(|path| self.add(&path, Need::Certain))?;
+        self.follow_pending()?;
+        // A later file may call a function that seemed unused.
+        if self.missing.values().any(|need| *need == Need::Unlikely) {
+            self.pending
+                .extend(self.files.iter().filter(|(_, it)| !it.is_installed).map(|(path, _)| path.clone()));
+        }
+        self.follow_pending()
+    }
+
+    fn follow_pending(&mut self) -> Result<()> {
         while let Some(path) = self.pending.pop() {
             let (text, scope) = (self.files[&path].text.clone(), (self.added.len(), self.is_dynamic));
             self.follow(&path, &statements(&text))?;
@@ -126,10 +183,11 @@ impl Modules {
 
     /// The paths on this machine that the guest may see at `path`, each with the index of its mount.
     fn real(&self, path: &Path) -> impl Iterator<Item = (PathBuf, usize)> {
-        let inside = self.mounts.iter().map(move |(at, real, _)| (real, path.strip_prefix(at)));
-        inside
-            .zip(0..)
-            .filter_map(|((real, rest), mount)| Some((real.iter().chain(rest.ok()?).collect(), mount)))
+        self.mounts.iter().zip(0..).filter_map(move |((at, real, _), mount)| {
+            let real = PathBuf::from_iter(real.iter().chain(path.strip_prefix(at).ok()?));
+            self.seen.borrow_mut().entry(real.to_string_lossy().into()).or_insert_with(|| version(&real));
+            Some((real, mount))
+        })
     }
 
     /// The names of the modules and packages in a directory.
@@ -146,12 +204,7 @@ impl Modules {
             return Ok(());
         }
         let Some((file, mount)) = self.real(path).find(|(it, _)| it.is_file()) else { return Ok(()) };
-        let is_installed = self.mounts[mount].2;
-        let bytes = fs::read(&file).with_context(|| format!("cannot read {}", file.display()))?;
-        // Python accepts other encodings if the file declares one, and Latin-1 is the usual one.
-        let text = String::from_utf8(bytes)
-            .unwrap_or_else(|error| error.as_bytes().iter().copied().map(char::from).collect());
-        let text = text.trim_start_matches('\u{feff}').to_owned();
+        let (text, is_installed) = (read(&file)?, self.mounts[mount].2);
         self.files.insert(path.to_owned(), Module { file, text, is_installed, need, is_broken: false });
         self.pending.push(path.to_owned());
         Ok(())

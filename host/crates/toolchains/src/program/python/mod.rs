@@ -79,13 +79,13 @@ pub(super) fn build(source: &Path) -> Result<Program> {
         let mut modules =
             Modules::new([Root::of(project.to_owned(), false)].iter().chain(roots), places, search);
         modules.main = Some(inside(&entry));
-        modules.walk([inside(&entry)]).map(|()| modules)
+        modules.starting_at(inside(&entry))
     })?;
     // Python itself puts only a script's own directory on the module path.
     let is_used =
         |dir: &PathBuf| if dir == root { !package.is_empty() } else { modules.used.contains(&inside(dir)) };
     let native = native_command(&packages, &modules, own.into_iter().filter(is_used), &arguments);
-    if modules.files.values().map(|it| it.text.len()).sum::<usize>() > MAX_BYTES {
+    if modules.bytes() > MAX_BYTES {
         let cause = format!("it may import more than {} MiB of Python source", MAX_BYTES >> 20);
         return Err(Unsupported { cause, native }.into());
     }
