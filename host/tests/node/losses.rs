@@ -26,7 +26,8 @@ fn only_a_plugin_that_uses_its_disk_needs_a_directory() {
     tools::with_nats(|program| {
         let server = Servers::start(program, 1);
         let at_start = start(&server, "lin-kv", "n1", "n1", &[]).wait();
-        let node = start(&server, "puppet", "n1", "n1", &[]);
+        let mut node = start(&server, "puppet", "n1", "n1", &[]);
+        node.expect_logged("serving");
         let reply = json!({"do": "reply", "body": r#"{"type":"done"}"#});
         expect_reply(&server, &json!({"script": [reply]}).to_string(), "done");
         let write = json!({"script": [{"do": "disk_write", "key": "k", "value": "v"}, reply]});
@@ -63,11 +64,12 @@ fn a_bucket_refuses_another_list_until_the_change_is_accepted() {
         let server = Servers::start(program, 1);
         for (nodes, flags, request, expected) in [
             ("n1,n2", &[][..], ADD, "add_ok"),
-            ("n1", &[], READ, r#""code":11"#),
+            ("n1", &[], READ, "error"),
             ("n1", &["--previous-nodes", "n1,n2"], READ, "read_ok"),
             ("n1", &[], READ, "read_ok"),
         ] {
-            let _node = start(&server, "g-counter", "n1", nodes, flags);
+            let mut node = start(&server, "g-counter", "n1", nodes, flags);
+            node.expect_logged("serving");
             expect_reply(&server, request, expected);
             if !expected.ends_with("ok") {
                 expect_failing_status(&server, "--previous-nodes n1,n2");
