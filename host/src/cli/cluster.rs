@@ -12,7 +12,7 @@ use bytesize::ByteSize;
 use clap::{Args, Subcommand};
 use glomers_nats::names::Names;
 use glomers_nats::runtime;
-use glomers_nats::status::{self, Report, is_on_probation, last_swap};
+use glomers_nats::status::{self, Report};
 use glomers_protocol::quote;
 
 use super::nats::Nats;
@@ -93,7 +93,7 @@ fn show_status(StatusArguments { json, nats }: StatusArguments) -> Result<ExitCo
         }
         print_table(&table)?;
         for report in &found {
-            if let Some(swap) = last_swap(report).filter(|swap| swap.outcome != "swapped") {
+            if let Some(swap) = report.last_swap.as_ref().filter(|swap| swap.outcome != "swapped") {
                 let line = format!("{}: last swap {swap}", report.status.node);
                 print_line(&line.replace(char::is_control, " "))?;
             }
@@ -115,7 +115,7 @@ fn show_status(StatusArguments { json, nats }: StatusArguments) -> Result<ExitCo
 
 /// One line for a node's error replies, and one for each service that has returned errors.
 fn error_lines(report: &Report) -> impl Iterator<Item = String> {
-    let errors = status::errors(report);
+    let errors = &report.errors;
     let services = errors.services.iter().map(|(service, counts)| (format!("errors from {service}"), counts));
     let all = [("error replies".to_owned(), &errors.replies)].into_iter().chain(services);
     all.filter(|(_, counts)| !counts.is_empty()).map(|(title, counts)| {
@@ -127,7 +127,7 @@ fn error_lines(report: &Report) -> impl Iterator<Item = String> {
 fn row(report: &Report) -> Vec<String> {
     let status = &report.status;
     let [received, sent, lost] = status.messages.map(|count| count.to_string());
-    let probation = if is_on_probation(report) { ", on probation" } else { "" };
+    let probation = if report.on_probation { ", on probation" } else { "" };
     vec![
         status.node.clone(),
         status.plugin.clone(),
@@ -138,7 +138,7 @@ fn row(report: &Report) -> Vec<String> {
         sent,
         lost,
         ByteSize(status.memory as u64).to_string(),
-        last_swap(report).map_or_else(|| "none".to_owned(), |swap| quote(&swap.outcome)) + probation,
+        report.last_swap.as_ref().map_or_else(|| "none".to_owned(), |swap| quote(&swap.outcome)) + probation,
         status.state.as_ref().map(|state| quote(state.get())).unwrap_or_default(),
     ]
 }

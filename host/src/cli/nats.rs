@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use glomers_nats::names::{self, Names};
-use glomers_nats::{Access, Handshake, Tls};
+use glomers_nats::{Access, Tls};
 
 /// The default cluster name.
 const CLUSTER: &str = "glomers";
@@ -92,12 +92,7 @@ impl Nats {
 
     /// Connects to the NATS servers.
     pub async fn connect(&self) -> anyhow::Result<async_nats::Client> {
-        glomers_nats::connect(&self.access(), self.handshake()).await
-    }
-
-    /// Whether TLS starts before or after the server's greeting.
-    pub fn handshake(&self) -> Handshake {
-        if self.tlsfirst { Handshake::TlsFirst } else { Handshake::InfoFirst }
+        self.access().connect().await
     }
 
     /// The server URLs, credentials and TLS settings.
@@ -111,6 +106,7 @@ impl Nats {
             token: self.token.clone(),
             tls: Tls {
                 is_required: self.tls,
+                is_first: self.tlsfirst,
                 authorities: self.tlsca.clone(),
                 certificate: self.tlscert.clone().zip(self.tlskey.clone()),
             },

@@ -7,7 +7,7 @@ use std::process::ExitCode;
 use anyhow::{Result, bail, ensure};
 use clap::Args;
 use glomers_campaign::trial::spec::shell::quoted_path;
-use glomers_nats::{Deployment, Member, Options, Plugin};
+use glomers_nats::{Member, Options, Plugin};
 use glomers_protocol::file_name;
 use glomers_services as services;
 use glomers_stdio::process::has_disk;
@@ -84,9 +84,9 @@ pub(super) fn run(arguments: Arguments) -> Result<ExitCode> {
     }
     let member = Member { cluster: nats.names().cluster().to_owned(), node, nodes };
     let is_bundled = bundled::is_unpacked(&path, &wasm);
-    let cluster = Options { access: nats.access(), http, plugin: Plugin::new(path, &wasm) };
-    let deployment = Deployment { handshake: nats.handshake(), js_domain, is_bundled, previous_nodes };
-    node::exit_status(|| glomers_nats::serve_on(&deployment, &plugin, member, cluster, options))
+    let (access, file) = (nats.access(), Plugin::new(path, &wasm));
+    let cluster = Options { access, http, plugin: file, js_domain, is_bundled, previous_nodes };
+    node::exit_status(|| glomers_nats::serve(&plugin, member, cluster, options))
 }
 
 /// The cluster's subdirectory of `--data`. Each cluster has its own, because node names can repeat across

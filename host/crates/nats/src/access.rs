@@ -53,6 +53,8 @@ pub struct Access {
 pub struct Tls {
     /// Whether to refuse a connection without TLS.
     pub is_required: bool,
+    /// Whether the handshake precedes the server's `INFO`, as a server with `handshake_first` expects.
+    pub is_first: bool,
     /// A file of CA certificates to trust in addition to the system's.
     pub authorities: Option<PathBuf>,
     /// The client's own certificate and its key.
@@ -62,27 +64,11 @@ pub struct Tls {
 /// The events of a connection, such as disconnections, for the caller to log.
 pub type Events = mpsc::Receiver<Event>;
 
-/// The order of the TLS handshake and the server's `INFO` message.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Handshake {
-    /// The server sends `INFO` in plain text, and a TLS handshake may follow.
-    #[default]
-    InfoFirst,
-    /// TLS comes first, as a server with `handshake_first` expects.
-    TlsFirst,
-}
-
-/// [`Access::connect`] with a choice of the handshake. It is not a method, which would become part of the
-/// released API.
-pub async fn connect(access: &Access, handshake: Handshake) -> Result<Client> {
-    access.connect_once(access.options(handshake)?).await
-}
-
 impl Access {
     /// Connects, or fails with a one-line error. It does not keep retrying, because a user is waiting for the
     /// command.
     pub async fn connect(&self) -> Result<Client> {
-        connect(self, Handshake::default()).await
+        self.connect_once(self.options()?).await
     }
 
     pub(super) async fn connect_once(&self, options: ConnectOptions) -> Result<Client> {
@@ -106,7 +92,7 @@ impl Access {
     /// Connects in the background, and reconnects whenever the connection breaks. The returned events report
     /// each change.
     pub async fn stay_connected(&self, name: &str) -> Result<(Client, Events)> {
-        self.stay_connected_with(self.options(Handshake::default())?.name(name)).await
+        self.stay_connected_with(self.options()?.name(name)).await
     }
 
     pub(super) async fn stay_connected_with(&self, options: ConnectOptions) -> Result<(Client, Events)> {
@@ -156,7 +142,7 @@ impl Access {
         })
     }
 
-    pub(super) fn options(&self, handshake: Handshake) -> Result<ConnectOptions> {
+    pub(super) fn options(&self) -> Result<ConnectOptions> {
         let credentials = Credentials::new(self)?;
         let authenticate = move |nonce: Vec<u8>| {
             std::future::ready(
@@ -172,10 +158,10 @@ impl Access {
                 0 | 1 => Duration::ZERO,
                 _ => MAX_DELAY.min(Duration::from_millis(50 * attempts as u64)),
             });
-        if handshake == Handshake::TlsFirst {
+        let Tls { is_required, is_first, authorities, certificate } = &self.tls;
+        if *is_first {
             options = options.tls_first();
         }
-        let Tls { is_required, authorities, certificate } = &self.tls;
         if let Some(file) = authorities {
             options = options.tls_client_config(super::tls::config(file, certificate.as_ref())?);
         } else if let Some((certificate, key)) = certificate {

@@ -8,7 +8,7 @@ use async_nats::Client;
 use async_nats::connection::State;
 use tokio::time::{Instant, sleep};
 
-use super::access::{Access, Handshake};
+use super::access::Access;
 use super::names::Names;
 use super::status::{self, LastSwap, Report};
 use super::upgrade::{Action, Outcome, PENDING, UNRECOVERED, UpgradeRequest, request_with_inbox};
@@ -42,8 +42,8 @@ pub(super) struct Poll {
 
 impl Connection {
     /// Connects, or fails at once if no server is reachable.
-    pub async fn open(access: &Access, handshake: Handshake, names: Names) -> Result<Connection> {
-        let client = access.connect_with(access.options(handshake)?.max_reconnects(None)).await?;
+    pub async fn open(access: &Access, names: Names) -> Result<Connection> {
+        let client = access.connect_with(access.options()?.max_reconnects(None)).await?;
         Ok(Connection { client, names, servers: access.redacted_urls() })
     }
 
@@ -128,20 +128,15 @@ impl Connection {
             if outcome.is_ok() || !is_among(node, &self.poll(std::slice::from_ref(node)).await?.reports) {
                 return outcome;
             }
-            // An older host would carry out the request twice, and a second force accepts a loss of state.
-            let is_safe = node.requests.is_some() || request.upgrade != Action::Force;
             let connects = self.client.statistics().connects.load(Ordering::Relaxed);
-            if !is_safe || retried_on.replace(connects) == Some(connects) {
+            if retried_on.replace(connects) == Some(connects) {
                 return outcome;
             }
         }
     }
 
-    /// What a restart of the node's running version would do wrong, if its host can test that.
+    /// What a restart of the node's running version would do wrong, if anything.
     pub async fn failed_restart(&self, node: &Report) -> Result<Option<LastSwap>> {
-        if node.requests.is_none() {
-            return Ok(None);
-        }
         let mut trials = 0;
         loop {
             let trial = self.request(node, Action::Trial, || Duration::ZERO, |_| ()).await?.swap;

@@ -22,8 +22,7 @@ const TIMEOUT: Duration = Duration::from_secs(1);
 /// How often a node announces its process.
 const INTERVAL: Duration = Duration::from_secs(1);
 
-/// The body of a status request that asks only for the [`identity`]. Earlier versions reply with their
-/// status.
+/// The body of a status request that asks only for the [`identity`].
 pub(super) const IDENTIFY: &str = "process";
 
 /// Describes this process by its ID and IP address, so that an operator can find it.

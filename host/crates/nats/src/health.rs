@@ -76,9 +76,8 @@ impl Indicators {
 
     /// Forgets the failed client requests at a swap, so that only the new instance's replies decide its
     /// health.
-    pub fn record_swap(&mut self, now: Instant, is_same_version: bool) {
-        let is_outage = self.outcomes.keeps_failing(now, Activity::Clients);
-        self.request_types.record_swap(now, is_same_version, is_outage);
+    pub fn record_swap(&mut self) {
+        self.request_types.record_swap();
         self.outcomes.clear(Activity::Clients);
     }
 

@@ -38,7 +38,7 @@ use anyhow::Result;
 use glomers_runtime::guest;
 use glomers_stdio::process::{self, End};
 
-pub use self::access::{Access, Handshake, Tls, connect};
+pub use self::access::{Access, Tls};
 pub use self::status::Plugin;
 
 /// A node's identity and its cluster's membership. All names have been [checked](names::check).
@@ -60,14 +60,6 @@ pub struct Options {
     pub http: Option<String>,
     /// The plugin's path and version, for status replies and metrics.
     pub plugin: Plugin,
-}
-
-/// How the node and its NATS servers are set up. These are not fields of [`Options`], whose shape is
-/// released.
-#[derive(Clone, Debug, Default)]
-pub struct Deployment {
-    /// Whether the servers expect the TLS handshake first.
-    pub handshake: Handshake,
     /// The JetStream domain of the buckets, if it is not that of the connected server.
     pub js_domain: Option<String>,
     /// Whether each start unpacks the plugin's file from the executable again.
@@ -83,18 +75,7 @@ pub fn serve(
     options: Options,
     process: process::Options,
 ) -> Result<End> {
-    serve_on(&Deployment::default(), plugin, member, options, process)
-}
-
-/// Like [`serve()`], but with a [`Deployment`] other than the default.
-pub fn serve_on(
-    deployment: &Deployment,
-    plugin: &guest::Plugin,
-    member: Member,
-    options: Options,
-    process: process::Options,
-) -> Result<End> {
-    runtime()?.block_on(serve::serve(deployment, plugin, member, options, process))
+    runtime()?.block_on(serve::serve(plugin, member, options, process))
 }
 
 /// Builds the Tokio runtime for the NATS connection and its background tasks.

@@ -55,9 +55,6 @@ struct History {
     timeline: Timeline,
     failing_since: Option<Instant>,
     failures: Option<Failures>,
-    /// The counters at this node's last swap, if the type worked then. The status keys `regressions` and
-    /// `awaits_evidence`, which only older commands read, compare with them.
-    at_swap: Option<Counters>,
 }
 
 fn hash(value: impl Hash) -> u64 {
@@ -167,20 +164,10 @@ impl RequestTypes {
         }
     }
 
-    /// Copies the counters of each type that works. `is_outage` means that all requests keep failing. After a
-    /// swap to the same version, a type that this version broke can be reported as a regression again.
-    pub fn record_swap(&mut self, now: Instant, is_same_version: bool, is_outage: bool) {
+    /// Forgets the open requests and the failures, which are those of the previous instance.
+    pub fn record_swap(&mut self) {
         self.open.clear();
-        for history in self.types.values_mut() {
-            let is_failing = history.failures.take().is_some_and(|it| it.is_repeating(now)) || is_outage;
-            if history.regression().is_none() {
-                history.at_swap = (!is_failing).then(|| history.counters.clone());
-            } else if let (true, Some(at_swap)) = (is_same_version, &mut history.at_swap) {
-                at_swap.failed = history.counters.failed;
-            } else {
-                history.at_swap = None;
-            }
-        }
+        self.types.values_mut().for_each(|history| history.failures = None);
     }
 
     /// The counters of each type that has worked.
@@ -195,16 +182,12 @@ impl RequestTypes {
         };
         let mut all: BTreeMap<_, _> =
             self.types.iter().map(|(name, it)| (name.clone(), current(it))).collect();
-        for (name, _) in self.open_with_known_shape() {
-            all.get_mut(name).expect("the type is known").open += 1;
+        for Request { name, shape, .. } in self.open.values() {
+            if self.types.get(name).is_some_and(|history| history.shapes.contains(shape)) {
+                all.get_mut(name).expect("the type is known").open += 1;
+            }
         }
         all
-    }
-
-    fn open_with_known_shape(&self) -> impl Iterator<Item = (&String, &History)> {
-        self.open.values().filter_map(|Request { name, shape, .. }| {
-            self.types.get_key_value(name).filter(|(_, history)| history.shapes.contains(shape))
-        })
     }
 
     /// One sentence for each type that keeps failing.
@@ -212,23 +195,6 @@ impl RequestTypes {
         self.types.iter().filter_map(move |(name, history)| {
             history.failures.as_ref()?.describe(now, format_args!("requests of type {name:?}"))
         })
-    }
-
-    /// One sentence for each type that worked before the last swap, and has only failed since.
-    pub fn regressions(&self) -> Vec<String> {
-        let describe = |(name, history): (&String, &History)| {
-            let error = history.regression()?;
-            Some(format!(
-                "requests of type {name:?} worked before the swap and have only failed since, most recently with {error}"
-            ))
-        };
-        self.types.iter().filter_map(describe).collect()
-    }
-
-    /// Whether an open request may yet show a regression.
-    pub fn awaits_evidence(&self) -> bool {
-        self.open_with_known_shape()
-            .any(|(_, it)| it.without_success().is_some() && it.regression().is_none())
     }
 }
 
@@ -241,16 +207,6 @@ impl Request {
 }
 
 impl History {
-    /// The counters at the last swap, if no request has succeeded since.
-    fn without_success(&self) -> Option<&Counters> {
-        self.at_swap.as_ref().filter(|at_swap| at_swap.ok == self.counters.ok)
-    }
-
-    fn regression(&self) -> Option<ErrorReply> {
-        let at_swap = self.without_success().filter(|at_swap| at_swap.failed < self.counters.failed)?;
-        self.counters.last_error().filter(|error| !at_swap.is_usual(error))
-    }
-
     fn record_error(&mut self, now: Instant, error: &ErrorReply) {
         self.used = Some(now);
         self.timeline.extend(now, || self.counters.tally());

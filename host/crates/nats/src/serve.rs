@@ -41,7 +41,7 @@ use super::requests::Requests;
 use super::services::{self, JetStream, Owner, ServiceReply, Services};
 use super::status::{LastSwap, Plugin};
 use super::wire::{self, Wire};
-use super::{Deployment, Member, Options, duplicates};
+use super::{Member, Options, duplicates};
 
 /// The maximum number of messages that the node handles before it checks its timers again.
 const MAX_BATCH: usize = 256;
@@ -60,7 +60,6 @@ const MAX_WARNINGS: usize = 64;
 
 /// Runs a node until SIGTERM or SIGINT arrives, or its plugin traps.
 pub(super) async fn serve(
-    deployment: &Deployment,
     plugin: &guest::Plugin,
     member: Member,
     options: Options,
@@ -73,7 +72,7 @@ pub(super) async fn serve(
     let Some((mut node, reload)) = process::start(plugin, process) else { return Ok(End::Trapped) };
     node.environment().forbid_memory_disk();
     let names = Names::new(&member.cluster);
-    let connect_options = options.access.options(deployment.handshake)?;
+    let connect_options = options.access.options()?;
     let named = connect_options.clone().name(format!("{} {}", member.cluster, member.node));
     let (client, mut events) = options.access.stay_connected_with(named).await?;
     let connection = (options.access, connect_options);
@@ -92,7 +91,7 @@ pub(super) async fn serve(
     tokio::spawn(explain_disconnections(client.clone(), connection, warn.clone()));
     Membership::join(&client, &member, health.clone(), warn.clone()).await?;
     duplicates::ensure_unique(&client, &names, &member.node).await?;
-    let list = NodeList::new(&member.nodes, &deployment.previous_nodes);
+    let list = NodeList::new(&member.nodes, &options.previous_nodes);
     data.iter().try_for_each(|data| list.record(data, &member.node))?;
     if let Err(warning) = services::check_version(&client) {
         node.log(Level::Warn, &warning);
@@ -106,7 +105,7 @@ pub(super) async fn serve(
         (subscribe(names.all_status()).await?, subscribe(names.status(&member.node)).await?);
     let upgrade_requests = subscribe(names.upgrade(&member.node)).await?;
     duplicates::watch(&client, &names, &member.node, health.clone(), warn.clone()).await?;
-    let jetstream = JetStream::new(client.clone(), deployment.js_domain.clone());
+    let jetstream = JetStream::new(client.clone(), options.js_domain.clone());
     let folder = data.map(|data| data.join(file_name(&member.node)));
     let owner = Owner { list: Some(list), folder, health: health.clone() };
     let (services, service_replies) =
@@ -127,7 +126,7 @@ pub(super) async fn serve(
         health,
         reload,
         plugin: options.plugin,
-        bundled: deployment.is_bundled.then(|| plugin.version().into()),
+        bundled: options.is_bundled.then(|| plugin.version().into()),
         last_swap: None,
         rejected_earlier: None,
         version_changed: None,

@@ -23,7 +23,6 @@ const REPLY_TIMEOUT: Duration = Duration::from_secs(2);
 const STRAGGLER_WAIT: Duration = Duration::from_millis(200);
 
 /// The body of a status request that also asks for the [`PluginFile`] and the counters' history.
-/// Earlier versions ignore it.
 pub(super) const WITH_FILE: &str = "file";
 
 /// Identifies a plugin in status replies and metrics.
@@ -36,7 +35,7 @@ pub struct Plugin {
 }
 
 /// A node's configuration, counters and state.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Status {
     /// The node's name.
     pub node: String,
@@ -60,44 +59,39 @@ pub struct Status {
 }
 
 /// A node's reply to a status request.
-#[derive(Clone, Debug, Serialize)]
-#[non_exhaustive]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
 pub struct Report {
     /// The node's configuration, counters and state.
-    #[serde(flatten)]
+    #[serde(flatten, skip_deserializing)]
     pub status: Status,
     /// The reasons why the node is unhealthy; empty if it is healthy.
     pub problems: Vec<String>,
     /// The outcome of the last hot swap, if there was one.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) last_swap: Option<LastSwap>,
+    pub last_swap: Option<LastSwap>,
     /// The time since a swap or a rollback last changed the version, if one has.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) version_age_ms: Option<u64>,
     /// Whether a crash of the running version would be rolled back.
-    pub(super) on_probation: bool,
+    pub on_probation: bool,
     /// The version that crashed: the running one if the node is degraded or about to roll back, or else the
     /// one that it has rejected.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) crashed_version: Option<String>,
+    pub crashed_version: Option<String>,
     /// Those of the `problems` that are lasting failures of client requests or service calls.
     pub(super) failures: Vec<String>,
-    pub(super) errors: Errors,
-    /// The outcomes of client requests, by type. A host that lacks them also lacks trial starts on request,
-    /// and does not recognize a repeated upgrade request.
+    /// The error counts.
+    pub errors: Errors,
+    /// The outcomes of client requests, by type. Only a host that is too old to upgrade lacks them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) requests: Option<BTreeMap<String, Counters>>,
     /// The outcomes of the node's calls to other nodes, by type.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) calls: BTreeMap<String, Counters>,
-    /// The types of request that worked before the last swap, and have only failed since.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub(super) regressions: Vec<String>,
-    /// Whether an open request may yet show a regression.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub(super) awaits_evidence: bool,
+    /// The plugin file, if the report is from [`reports_with_files`].
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) file: Option<PluginFile>,
+    pub file: Option<PluginFile>,
 }
 
 /// The present contents of a node's plugin file.
@@ -109,11 +103,6 @@ pub struct PluginFile {
     pub after_restart: Option<String>,
 }
 
-/// A node's plugin file, if the report is from [`reports_with_files`] and its host is recent enough.
-pub fn plugin_file(report: &Report) -> Option<&PluginFile> {
-    report.file.as_ref()
-}
-
 /// The number of errors since a node started, by code.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Errors {
@@ -121,11 +110,6 @@ pub struct Errors {
     pub replies: BTreeMap<String, u64>,
     /// Errors of the calls to each service. A call without a response has code 0.
     pub services: BTreeMap<String, BTreeMap<String, u64>>,
-}
-
-/// A node's error counts.
-pub fn errors(report: &Report) -> &Errors {
-    &report.errors
 }
 
 /// The outcome of a hot swap.
@@ -175,56 +159,15 @@ pub(super) fn version_of(hash: blake3::Hash) -> String {
     hash.to_hex()[..12].to_owned()
 }
 
-/// The outcome of a node's last hot swap. A public field of [`Report`] would become part of the released API.
-pub fn last_swap(report: &Report) -> Option<&LastSwap> {
-    report.last_swap.as_ref()
-}
-
-/// The version that has crashed on a node. If the node has not rolled back, that is its running version.
-pub fn crashed_version(report: &Report) -> Option<&str> {
-    report.crashed_version.as_deref()
-}
-
-/// Whether a node's version is on probation.
-pub fn is_on_probation(report: &Report) -> bool {
-    report.on_probation
-}
-
 impl Report {
     /// Parses a status reply. It takes two passes, because serde cannot read a raw value through `flatten`.
     pub(super) fn parse(payload: &[u8]) -> serde_json::Result<Report> {
-        #[derive(Default, Deserialize)]
-        #[serde(default)]
-        struct Additions {
-            problems: Vec<String>,
-            last_swap: Option<LastSwap>,
-            version_age_ms: Option<u64>,
-            on_probation: bool,
-            crashed_version: Option<String>,
-            failures: Vec<String>,
-            errors: Errors,
-            requests: Option<BTreeMap<String, Counters>>,
-            calls: BTreeMap<String, Counters>,
-            regressions: Vec<String>,
-            awaits_evidence: bool,
-            file: Option<PluginFile>,
-        }
-        let more: Additions = serde_json::from_slice(payload)?;
-        Ok(Report {
-            status: serde_json::from_slice(payload)?,
-            problems: more.problems,
-            last_swap: more.last_swap,
-            version_age_ms: more.version_age_ms,
-            on_probation: more.on_probation,
-            crashed_version: more.crashed_version,
-            failures: more.failures,
-            errors: more.errors,
-            requests: more.requests,
-            calls: more.calls,
-            regressions: more.regressions,
-            awaits_evidence: more.awaits_evidence,
-            file: more.file,
-        })
+        Ok(Report { status: serde_json::from_slice(payload)?, ..serde_json::from_slice(payload)? })
+    }
+
+    /// Whether this report, from [`reports_with_files`], has all that an upgrade needs.
+    pub fn supports_upgrades(&self) -> bool {
+        self.requests.is_some() && self.file.is_some()
     }
 }
 

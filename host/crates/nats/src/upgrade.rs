@@ -8,7 +8,6 @@ use futures_util::StreamExt;
 use serde::{Deserialize, Serialize};
 use tokio::time::{sleep, timeout};
 
-use super::duplicates::IDENTIFY;
 use super::names::Names;
 use super::status::LastSwap;
 
@@ -52,11 +51,8 @@ pub(super) struct UpgradeRequest {
     pub waits: bool,
 }
 
-/// A node's acknowledgement of an upgrade request. Older hosts send an empty message instead.
-#[derive(Serialize, Deserialize)]
-pub(super) struct Receipt {
-    pub heartbeats: bool,
-}
+/// A node's acknowledgement of an upgrade request.
+pub(super) const RECEIPT: &str = r#"{"heartbeats":true}"#;
 
 /// The result of an upgrade request, as the node reports it.
 #[derive(Debug, Serialize, Deserialize)]
@@ -93,27 +89,20 @@ pub(super) async fn request_with_inbox(
     // request, which the server drops without a reply.
     let mut outcomes = client.subscribe(format!("{inbox}.outcome")).await?;
     let heartbeats = client.subscribe(format!("{inbox}.alive")).await?;
-    let has_heartbeats = match client
+    match client
         .send_request(subject.clone(), async_nats::Request::new().inbox(inbox).payload(order.into()))
         .await
     {
-        Ok(reply) => serde_json::from_slice(&reply.payload).is_ok_and(|it: Receipt| it.heartbeats),
+        Ok(_) => {}
         Err(error) if error.kind() == RequestErrorKind::NoResponders => {
-            bail!("nothing listens on {subject}; the node is down, or its host is too old and needs SIGHUP")
+            bail!("nothing listens on {subject}; the node is down")
         }
         Err(error) => bail!("{error}; check that this NATS user may publish to {subject}"),
-    };
-    let death = async {
-        if has_heartbeats {
-            wait_for_missed_heartbeats(heartbeats).await
-        } else {
-            wait_for_no_responders(client, names.status(node)).await
-        }
-    };
+    }
     let reply = tokio::select! {
         biased;
         reply = timeout(UPGRADE_TIMEOUT, outcomes.next()) => reply.ok().flatten(),
-        () = death => bail!("it has stopped responding before it reported an outcome; see its log"),
+        () = wait_for_missed_heartbeats(heartbeats) => bail!("it has stopped responding before it reported an outcome; see its log"),
     };
     let reply =
         reply.with_context(|| format!("it reported no outcome within {UPGRADE_TIMEOUT:?}; see its log"))?;
@@ -131,15 +120,4 @@ pub(super) async fn send_heartbeats(client: Client, inbox: Subject) {
 
 async fn wait_for_missed_heartbeats(mut heartbeats: Subscriber) {
     while let Ok(Some(_)) = timeout(MAX_SILENCE, heartbeats.next()).await {}
-}
-
-/// Waits until nothing listens on a node's status subject.
-async fn wait_for_no_responders(client: &Client, subject: String) {
-    loop {
-        let reply = timeout(HEARTBEAT_INTERVAL, client.request(subject.clone(), IDENTIFY.into())).await;
-        if matches!(reply, Ok(Err(error)) if error.kind() == RequestErrorKind::NoResponders) {
-            return;
-        }
-        sleep(HEARTBEAT_INTERVAL).await;
-    }
 }

@@ -11,7 +11,7 @@ use super::connection::{Connection, Poll};
 use super::regressions::{GRACE, Period, Regressions};
 use super::rises::{Rise, Rises};
 use super::shares::ANY_FAILURE;
-use super::status::{Report, last_swap};
+use super::status::Report;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
@@ -32,6 +32,8 @@ pub enum Reason {
     Unreachable,
     /// Not exactly one process has the name of a chosen node.
     UnknownNode,
+    /// A node runs a release of the host whose requests the command cannot watch.
+    OlderHost,
     /// The chosen nodes have different files.
     DifferentFiles,
     /// The file has crashed on a node before.
@@ -177,7 +179,7 @@ impl Watch {
     /// The period is extended while it is undecided whether a type of request has stopped working. It leaves
     /// out the time during which a server or a node is away.
     pub async fn run(&mut self, connection: &Connection, period: Duration) -> Result<Option<Stop>> {
-        let (mut time, mut stage, mut reported_since) = (Duration::ZERO, Period::Running, None);
+        let (mut time, mut stage) = (Duration::ZERO, Period::Running);
         let mut interruptions = 0;
         if self.accepts_mixed_failures {
             self.regressions.excuse_none();
@@ -208,22 +210,16 @@ impl Watch {
                 // Requests may have failed only because of the interruption, so watch for new failures.
                 self.regressions.restart();
                 self.rises.restart();
-                (time, stage, reported_since) =
-                    (time.min(period.saturating_sub(GRACE)), Period::Running, None);
+                (time, stage) = (time.min(period.saturating_sub(GRACE)), Period::Running);
                 continue;
             }
             if let Some(stop) = self.found(time) {
                 return Ok(Some(stop));
             }
-            let reported = self.reported_regressions();
-            reported_since = (!reported.is_empty()).then(|| reported_since.unwrap_or(time));
-            let is_undecided = self.regressions.is_undecided(time)
-                || self.rises.is_undecided(time)
-                || self.older_hosts().any(|it| it.awaits_evidence) && time < period.saturating_add(GRACE);
-            if reported_since.map_or(is_last && !is_undecided, |since| time >= since + GRACE) {
+            if is_last && !self.regressions.is_undecided(time) && !self.rises.is_undecided(time) {
                 let moved: Vec<_> = self.rises.moved(time).into_iter().map(|it| self.describe(it)).collect();
                 self.moved.extend(moved);
-                return Ok(Reason::FailingRequests.with_any(&reported));
+                return Ok(None);
             }
             sleep(POLL_INTERVAL).await;
             time += began.elapsed();
@@ -289,7 +285,7 @@ impl Watch {
     /// Lines with the outcomes of each type of request, if a node has been upgraded.
     pub fn summary(&self) -> Vec<String> {
         let lines = self.rises.summary().into_iter().chain(self.moved.iter().cloned());
-        if self.upgraded.len() > self.older_hosts().count() { lines.collect() } else { Vec::new() }
+        if self.upgraded.is_empty() { Vec::new() } else { lines.collect() }
     }
 
     fn about(&self, node: &str, problem: &str) -> String {
@@ -304,19 +300,6 @@ impl Watch {
             && (!self.failing.is_empty() || self.faulty_versions.contains(&status.version))
     }
 
-    /// The upgraded nodes whose hosts report no counters.
-    fn older_hosts(&self) -> impl Iterator<Item = &Report> {
-        self.reports
-            .iter()
-            .filter(|report| report.requests.is_none() && self.upgraded.contains_key(&report.status.node))
-    }
-
-    /// What those nodes have seen since their own swaps.
-    fn reported_regressions(&self) -> Vec<String> {
-        let reports = self.older_hosts();
-        reports.flat_map(|it| it.regressions.iter().map(|text| self.about(&it.status.node, text))).collect()
-    }
-
     /// Compares two reports of a node, taken at least `elapsed` apart, and describes any problem that must
     /// stop the upgrade. The last poll reports a crash at once, without waiting for the rollback.
     fn problem(
@@ -329,22 +312,22 @@ impl Watch {
         let Some(now) = now else { return Some("it has stopped responding".to_owned()) };
         let expected = self.upgraded.get(&now.status.node);
         let is_skipped = self.skipped.contains(&now.status.node);
-        let has_swapped = expected.is_some() && !is_skipped || last_swap(before).is_some();
+        let has_swapped = expected.is_some() && !is_skipped || before.last_swap.is_some();
         // One second allows for the drift between two machines' clocks.
         let least_uptime = before.status.up.saturating_add(elapsed.as_secs().saturating_sub(1));
-        if now.status.up < least_uptime || has_swapped && last_swap(now).is_none() {
+        if now.status.up < least_uptime || has_swapped && now.last_swap.is_none() {
             return Some("it has restarted".to_owned());
         }
         // The last swap of a skipped node may be an earlier rollback.
-        let swap = last_swap(now).filter(|swap| !is_skipped || Some(*swap) != last_swap(before));
+        let swap =
+            now.last_swap.as_ref().filter(|swap| !is_skipped || Some(*swap) != before.last_swap.as_ref());
         let health = self.health_problem(now);
         let (health, swap) = match expected {
-            // After an immediate rollback, an older host reports the swap with the previous version.
             Some(version) => (health, swap.filter(|swap| swap.is_crash() || now.status.version != *version)),
             None if self.is_known_crash(before, now) => return None,
             None => (
                 health.filter(|_| self.health_problem(before).is_none()),
-                swap.filter(|swap| swap.is_crash() && Some(*swap) != last_swap(before)),
+                swap.filter(|swap| swap.is_crash() && Some(*swap) != before.last_swap.as_ref()),
             ),
         };
         let has_crashed = expected.is_some() && now.crashed_version.as_ref() == expected;

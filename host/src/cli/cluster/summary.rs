@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use anyhow::Result;
-use glomers_nats::status::{self, Report, crashed_version, plugin_file};
+use glomers_nats::status::{self, Report};
 use glomers_nats::watch::{Reason, Stop};
 use serde::Serialize;
 
@@ -49,14 +49,14 @@ impl<'a> Summary<'a> {
     ) -> Self {
         let describe = |node: &'a String| {
             let report = after.iter().find(|it| it.status.node == *node);
-            let file = report.and_then(plugin_file);
+            let file = report.and_then(|it| it.file.as_ref());
             Node {
                 node,
                 outcome: progress.outcomes.get(node),
                 running: report.map(|it| &it.status.version),
                 file: file.and_then(|it| it.version.as_ref()),
                 after_restart: file.and_then(|it| it.after_restart.as_ref()),
-                crashed: report.and_then(crashed_version),
+                crashed: report.and_then(|it| it.crashed_version.as_deref()),
             }
         };
         Summary {

@@ -87,7 +87,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
 }
 
 async fn connect(nats: &Nats) -> Result<(Connection, Vec<Report>)> {
-    let connection = Connection::open(&nats.access(), nats.handshake(), nats.names()).await?;
+    let connection = Connection::open(&nats.access(), nats.names()).await?;
     let reports = connection.reports_with_files().await?;
     super::ensure_found(&reports, &nats.names())?;
     Ok((connection, reports))
@@ -118,7 +118,7 @@ async fn upgrade_nodes(arguments: &Arguments) -> Result<ExitCode> {
     let chosen = || after.iter().filter(|it| nodes.contains(&&it.status.node));
     let advice = match stop.as_ref().map(|stop| stop.reason) {
         // The previous file may not read the new data either, so that problem has its own advice.
-        Some(Reason::FailingRestart) => None,
+        Some(Reason::FailingRestart | Reason::OlderHost) => None,
         Some(Reason::UnknownNode) if nodes.iter().any(|it| !status::members(&reports).contains(it)) => None,
         Some(_) => versions::advice_after_failure(&reports, &after),
         None if arguments.check => None,
@@ -150,6 +150,12 @@ impl Cluster<'_> {
     /// Returns the problem that stopped the upgrade or its check, if any.
     async fn upgrade(&mut self, nodes: &[&String], reports: &[Report]) -> Result<Option<Stop>> {
         let Arguments { check, force, finish, late_after, wait_for, .. } = *self.arguments;
+        if let Some(Report { status, .. }) = reports.iter().find(|it| !it.supports_upgrades()) {
+            return Ok(Some(Reason::OlderHost.with(format!(
+                "{} runs an older release of `host`, so no node was upgraded; restart it with this release first",
+                status.node
+            ))));
+        }
         for node in nodes {
             let count = reports.iter().filter(|report| report.status.node == **node).count();
             if count != 1 {
@@ -305,7 +311,7 @@ impl Cluster<'_> {
             if let Some(stop) = self.observe(watch, tried, later.is_empty()).await? {
                 return Ok(Some(stop));
             }
-            // An older host does not report its file, and a file can change during the upgrade.
+            // A file can change during the upgrade.
             if let Some(mismatch) = versions::mismatch(swapped.iter().map(|(node, it)| (*node, it.as_str())))
             {
                 return Ok(Some(Reason::DifferentFiles.with(mismatch)));

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use glomers_nats::status::{Report, crashed_version, plugin_file};
+use glomers_nats::status::Report;
 
 const UNREADABLE: &str = "an unreadable file";
 
@@ -28,24 +28,24 @@ pub(super) fn mixture(reports: &[Report]) -> Option<String> {
 /// Whether a node runs the version in its file, and has not crashed with it.
 pub(super) fn is_current(report: &Report) -> bool {
     let running = Some(&*report.status.version);
-    in_file(report) == running && crashed_version(report) != running
+    in_file(report) == running && report.crashed_version.as_deref() != running
 }
 
 /// Describes the crash, if the file of the `chosen` nodes has crashed on any node.
 pub(super) fn earlier_crash(chosen: &[&Report], all: &[Report]) -> Option<String> {
     let file = chosen.iter().find(|it| !is_current(it)).and_then(|it| in_file(it))?;
-    let crashed = all.iter().find(|it| crashed_version(it) == Some(file))?;
+    let crashed = all.iter().find(|it| it.crashed_version.as_deref() == Some(file))?;
     let sequel = if crashed.status.version == file { "" } else { " and was rolled back" };
     Some(format!("{}: this file crashed{sequel}; fix the plugin and build it again", crashed.status.node))
 }
 
-/// The version in a node's file. An older host does not report it.
+/// The version in a node's file.
 pub(super) fn in_file(report: &Report) -> Option<&str> {
-    plugin_file(report).map(|file| file.version.as_deref().unwrap_or(UNREADABLE))
+    report.file.as_ref().map(|file| file.version.as_deref().unwrap_or(UNREADABLE))
 }
 
 fn after_restart(report: &Report) -> Option<&str> {
-    plugin_file(report).map(|file| file.after_restart.as_deref().unwrap_or(UNREADABLE))
+    report.file.as_ref().map(|file| file.after_restart.as_deref().unwrap_or(UNREADABLE))
 }
 
 /// Names the nodes that would start with the file of a failed upgrade, given the reports from before and after it.

@@ -140,3 +140,27 @@ fn a_rollback_outlasts_a_restart_and_keeps_its_file_from_every_node() {
         assert_result(&cluster.result("--watch-for 0s"), "-", ["skipped"; 3]);
     });
 }
+
+#[test]
+#[ignore = "suite: nats"]
+fn a_node_with_an_older_host_is_named_and_nothing_is_swapped() {
+    tools::with_nats(|program| {
+        let old = unstable::version('A');
+        let mut cluster = Cluster::start(Servers::start(program, 1), &old, &[]);
+        let mut status = cluster.statuses().remove(2);
+        status.as_object_mut().unwrap().remove("requests");
+        cluster.nodes.pop();
+        let Client { nats, runtime } = Client::connect(&cluster.servers);
+        let mut requests = runtime.block_on(nats.subscribe("glomers.host.status")).unwrap();
+        runtime.block_on(nats.flush()).unwrap();
+        runtime.spawn(async move {
+            while let Some(request) = requests.next().await {
+                nats.publish(request.reply.unwrap(), status.to_string().into()).await.unwrap();
+            }
+        });
+        cluster.distribute(&edition(&old, 0));
+        eventually("the older node", || cluster.statuses().len() == 3);
+        assert!(cluster.upgrade("", 1).contains("n3 runs an older release of `host`"));
+        assert_eq!(cluster.runs(&old), [true; 3]);
+    });
+}

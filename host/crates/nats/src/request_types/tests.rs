@@ -40,12 +40,13 @@ impl Node {
     }
 
     fn swap(&mut self) {
-        self.health.record_swap(self.now, false);
+        self.health.record_swap();
     }
 
-    /// The numbers of regressions and of lasting failures.
+    /// The numbers of types whose last request failed, and of lasting failures.
     fn findings(&self) -> (usize, usize) {
-        (self.health.request_types.regressions().len(), self.health.failures(self.now).len())
+        let counters = self.health.request_types.counters(self.now, false);
+        (counters.values().filter(|it| it.failed_in_a_row > 0).count(), self.health.failures(self.now).len())
     }
 }
 
@@ -87,40 +88,14 @@ fn a_node_on_which_nothing_has_worked_can_be_unhealthy() {
 }
 
 #[test]
-fn errors_that_preceded_the_swap_are_no_regression() {
-    for code in [11, 12, 14, 1000] {
-        let mut node = Node::new();
-        for _ in 0..3 {
-            node.serve(&[(WRITE, Some(code)), (READ, None)]);
-            assert_eq!(node.findings().0, 0, "{code}");
-            node.swap();
-        }
-        node.serve(&[(READ, Some(code))]);
-        assert_eq!(node.findings().0, 1, "{code}");
-    }
-}
-
-#[test]
-fn repeating_a_swap_does_not_excuse_its_regression_but_a_fix_gets_time() {
+fn a_swap_forgets_the_failures_and_the_open_requests() {
     let mut node = Node::new();
-    for (is_same_version, regressions) in [(false, 1), (true, 1), (false, 0)] {
-        node.health.record_swap(node.now, is_same_version);
-        node.serve(&[(WRITE, Some(13))]);
-        assert_eq!(node.findings().0, regressions);
-    }
-}
-
-#[test]
-fn only_a_request_from_after_the_swap_is_evidence() {
-    let mut node = Node::new();
+    node.serve(&[(WRITE, Some(13))]);
     node.open(WRITE);
+    assert_eq!(node.findings(), (1, 1));
     node.swap();
     node.close(None);
-    assert!(!node.health.request_types.awaits_evidence());
-    node.open(WRITE);
-    assert!(node.health.request_types.awaits_evidence());
-    node.close(Some(0));
-    assert_eq!(node.findings().0, 1);
+    assert_eq!(node.findings(), (1, 0));
 }
 
 #[test]

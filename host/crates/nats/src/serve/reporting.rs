@@ -89,10 +89,9 @@ impl Server {
             memory: self.node.memory_bytes(),
             state: state.and_then(|state| RawValue::from_string(state).ok()),
         };
-        let (problems, failures, regressions, awaits_evidence) = {
+        let (problems, failures) = {
             let (health, now) = (self.health.lock(), Instant::now());
-            let types = &health.request_types;
-            (health.problems(now), health.failures(now), types.regressions(), types.awaits_evidence())
+            (health.problems(now), health.failures(now))
         };
         let is_for_upgrade = request.payload == WITH_FILE;
         let count = |types: &mut RequestTypes| {
@@ -111,8 +110,6 @@ impl Server {
             requests,
             calls,
             version_age_ms: self.version_changed.map(|at| at.elapsed().as_millis() as u64),
-            regressions,
-            awaits_evidence,
             file: is_for_upgrade.then(|| self.plugin_file()),
             errors: self.metrics.errors().clone(),
         };

@@ -17,7 +17,7 @@ use tokio::task::JoinSet;
 use super::{FLUSH_TIMEOUT, Server};
 use crate::status::{LastSwap, PluginFile, version_of};
 use crate::upgrade::{
-    Action, MAX_SILENCE, Outcome, PENDING, Receipt, UNRECOVERED, UpgradeRequest, send_heartbeats,
+    Action, MAX_SILENCE, Outcome, PENDING, RECEIPT, UNRECOVERED, UpgradeRequest, send_heartbeats,
 };
 
 /// An upgrade request that has no outcome yet.
@@ -84,8 +84,7 @@ impl Server {
             return Ok(());
         };
         let reply = format!("{inbox}.outcome");
-        let receipt = serde_json::to_vec(&Receipt { heartbeats: true }).expect("it is JSON");
-        let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.client.publish(inbox.clone(), receipt.into())).await;
+        let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.client.publish(inbox.clone(), RECEIPT.into())).await;
         let is_new = self.last_outcome.as_ref().is_none_or(|(subject, _)| *subject != reply);
         if let Some(OpenUpgrade { reply: subject, pending: Some((text, asked)), .. }) =
             &mut self.upgrade_request
@@ -183,7 +182,7 @@ impl Server {
                 (self.version_changed, self.rejected_earlier) = (Some(Instant::now()), None);
             }
             if matches!(event, SwapEvent::Swapped { .. }) {
-                self.health.lock().record_swap(Instant::now(), is_same_version);
+                self.health.lock().record_swap();
             }
             let swap = LastSwap::of(event);
             if !is_check {
