@@ -292,7 +292,7 @@ fn requirements_and_their_markers_are_resolved_for_the_python_of_the_plugin() {
         let plugin = "import marked, modern, sys\nassert sys.version_info[:2] == (3, 14)";
         assert_eq!(
             build(&dir, plugin),
-            ("installed from requirements.txt: marked 1, modern 1\n".into(), true)
+            ("host: installed from requirements.txt: marked 1, modern 1\n".into(), true)
         );
     });
 }
