@@ -26,5 +26,5 @@ fn a_run_is_replayed_debugged_and_shrunk_with_its_own_builds() {
     );
 
     let output = fixtures.run(&format!("shrink {RUN} --budget 1h"), 0);
-    assert!(output.contains("to build "), "{output}");
+    assert!(output.contains("planted crash"), "{output}");
 }

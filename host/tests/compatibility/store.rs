@@ -25,7 +25,7 @@ fn each_run_is_listed_once_and_opens() {
             assert_eq!(listing.matches(run.as_str()).count(), 1, "{listing}");
             assert_opens(&fixtures, run);
         }
-        assert_eq!(fixtures.judge("check store/current/history.txt -w broadcast").0, false);
+        assert_eq!(fixtures.judge("check store/current").0, false);
     }
 }
 
