@@ -49,7 +49,8 @@ fn body(text: &str) -> Result<String, String> {
 
 /// Adds a `msg_id` if there is none. The rest stays as typed, so numbers keep all their digits.
 fn with_msg_id(text: &str) -> Result<String, String> {
-    let text = text.trim_start_matches('\u{feff}').trim();
+    let (text, ..) = encoding_rs::UTF_8.decode(text.as_bytes());
+    let text = text.trim();
     Body::scan(text).map_err(|error| format!("must be a JSON object: {error}"))?;
     // Valid JSON has line breaks only between tokens. Without them, a reply that quotes the request fits one
     // line.

@@ -113,7 +113,7 @@ impl OutputFile {
         let mut bytes = Vec::new();
         // A file that cannot be read matches no format.
         let _ = File::open(&self.path).and_then(|file| file.take(HEAD_BYTES).read_to_end(&mut bytes));
-        String::from_utf8_lossy(&bytes).trim_start_matches('\u{feff}').trim_start().to_lowercase()
+        encoding_rs::UTF_8.decode(&bytes).0.trim_start().to_lowercase()
     }
 
     fn context(&self) -> String {

@@ -34,16 +34,11 @@ pub(super) fn replace(table: &mut Item, name: &str, mut new: Value) {
     *decor = Decor::new(comments.0 + above, " ");
 }
 
-/// Encodes a text that has `\n` line ends with the encoding, byte-order mark and line ends of `original`.
+/// Encodes a text that has `\n` line ends as UTF-8, with the line ends of `original`, and a byte-order mark if it has one.
 pub(super) fn encode_like(original: &[u8], text: &str) -> Vec<u8> {
     let text = if original.contains(&b'\r') { text.replace('\n', "\r\n") } else { text.to_owned() };
-    let marked = format!("\u{feff}{text}");
-    match original {
-        [0xff, 0xfe, ..] => marked.encode_utf16().flat_map(u16::to_le_bytes).collect(),
-        [0xfe, 0xff, ..] => marked.encode_utf16().flat_map(u16::to_be_bytes).collect(),
-        [0xef, 0xbb, 0xbf, ..] => marked.into_bytes(),
-        _ => text.into_bytes(),
-    }
+    let is_marked = encoding_rs::Encoding::for_bom(original).is_some();
+    if is_marked { format!("\u{feff}{text}") } else { text }.into_bytes()
 }
 
 /// The comments of an item, one per line.
@@ -124,6 +119,6 @@ mod tests {
     fn line_ends_and_encodings_stay() {
         assert_eq!(encode_like(b"a\n", "b\n"), b"b\n");
         assert_eq!(encode_like(b"\xef\xbb\xbfa\r\n", "b\n"), b"\xef\xbb\xbfb\r\n");
-        assert_eq!(encode_like(b"\xff\xfea\0\r\0\n\0", "b\n"), b"\xff\xfeb\0\r\0\n\0");
+        assert_eq!(encode_like(b"\xff\xfea\0\r\0\n\0", "b\n"), b"\xef\xbb\xbfb\r\n");
     }
 }

@@ -90,7 +90,7 @@ fn exports(module: &[u8]) -> Result<Vec<(String, String)>> {
 
 /// Whether `text` is a version of the plugin's WIT interface that the host supports, that is, `0.1.x`.
 fn is_supported_version(text: &str) -> bool {
-    text.strip_prefix("0.1.").is_some_and(|patch| patch.parse::<u32>().is_ok())
+    semver::Version::parse(text).is_ok_and(|it| (it.major, it.minor) == (0, 1) && it.pre.is_empty())
 }
 
 /// Removes the DWARF sections from a module, because some linkers cannot strip them. The host does not use

@@ -282,13 +282,7 @@ pub fn has_program(name: impl AsRef<Path>) -> bool {
 
 /// All files with this name on the search path, in order of preference.
 fn programs(name: impl AsRef<Path>) -> Vec<PathBuf> {
-    let mut name = name.as_ref().to_owned();
-    if name.extension().is_none() {
-        name.set_extension(env::consts::EXE_EXTENSION);
-    }
-    let path = search_path();
-    let found = env::split_paths(&path).map(|dir| dir.join(&name));
-    found.filter(|path| path.is_file()).collect()
+    which::which_in_global(name.as_ref(), Some(search_path())).into_iter().flatten().collect()
 }
 
 /// Returns the search path for tools: the directories into which [`Tool::install`] puts executables, followed

@@ -52,9 +52,9 @@ pub(in crate::cli) fn runnable(text: &str) -> Cow<'_, str> {
 fn path_unless_found_by_name() -> Option<String> {
     let typed = env::args_os().next().filter(|typed| Path::new(typed).components().count() > 1)?;
     let typed = Path::new(&typed);
-    let (name, search_path) = (typed.file_name()?, env::var_os("PATH").unwrap_or_default());
-    let found = env::split_paths(&search_path).map(|dir| dir.join(name)).find(|file| file.is_file());
-    if found.is_some_and(|found| dunce::canonicalize(found).ok() == dunce::canonicalize(typed).ok()) {
+    if which::which(typed.file_name()?)
+        .is_ok_and(|found| dunce::canonicalize(found).ok() == dunce::canonicalize(typed).ok())
+    {
         return None;
     }
     // A relative path is shorter, but the commands that follow a `cd` need an absolute one.

@@ -1,6 +1,8 @@
 //! Wraps text between words. It never splits a word, a code span or a [command](commands). If one of those is
 //! wider than the terminal, the terminal continues it on the next row, and copies it as one line.
 
+use textwrap::core::Word;
+use textwrap::wrap_algorithms::wrap_first_fit;
 use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 
 use super::commands;
@@ -27,25 +29,18 @@ pub(super) fn line(line: &str, start: usize, indent: usize, columns: usize) -> S
     if is_source || start + line.width() <= columns {
         return line;
     }
-    let (mut wrapped, mut column) = (String::new(), start);
-    for piece in pieces(&line) {
-        let (width, end) = (piece.trim_end_matches(' ').width(), piece.trim_end_matches(' ').len());
-        // Padding aligns a column with those of other lines, and is useless in a line that does not fit.
-        let piece = &piece[..piece.len().min(end + 2)];
-        let follows_label = column <= start + MAX_LABEL && indent + width > columns;
-        if column + width > columns && !follows_label && !wrapped.is_empty() {
-            wrapped.truncate(wrapped.trim_end().len());
-            wrapped += &format!("\n{:indent$}", "");
-            column = indent;
-        }
-        wrapped += piece;
-        column += piece.width();
-    }
-    wrapped
+    let mut words = Vec::from_iter(pieces(&line, columns.saturating_sub(indent)).into_iter().map(Word::from));
+    // Padding aligns a column with those of other lines, and is useless in a line that does not fit.
+    words.iter_mut().for_each(|word| word.whitespace = &word.whitespace[..word.whitespace.len().min(2)]);
+    let rows = wrap_first_fit(&words, &[start, indent].map(|used| columns.saturating_sub(used) as f64));
+    let row = |words: &[Word<'_>]| {
+        String::from_iter(words.iter().flat_map(|it| [it.word, it.whitespace])).trim_end().to_owned()
+    };
+    Vec::from_iter(rows.into_iter().map(row)).join(&format!("\n{:indent$}", ""))
 }
 
-/// Splits a line where it may be wrapped. Each piece has the spaces that follow it.
-fn pieces(line: &str) -> Vec<&str> {
+/// Splits a line where it may be wrapped. Each piece has the spaces that follow it. A label is joined to a piece that is wider than `room`.
+fn pieces(line: &str, room: usize) -> Vec<&str> {
     let command = commands::trailing(line).unwrap_or(line.len());
     let (mut pieces, mut start, mut is_code) = (Vec::new(), 0, false);
     for (offset, letter) in line.char_indices().take_while(|(offset, _)| *offset <= command) {
@@ -61,6 +56,12 @@ fn pieces(line: &str) -> Vec<&str> {
         }
     }
     pieces.push(&line[start..]);
+    if let Some(wide) = pieces.iter().position(|piece| piece.trim_end().width() > room) {
+        let label = pieces[..wide].concat();
+        if label.width() <= MAX_LABEL {
+            pieces.splice(..=wide, [&line[..label.len() + pieces[wide].len()]]);
+        }
+    }
     pieces
 }
 

@@ -1,6 +1,6 @@
 //! Distinguishes the entry points among Python and JavaScript files from the modules that they import.
 
-use std::path::{Component, Path, PathBuf};
+use std::path::{Path, PathBuf};
 
 use glomers_campaign::trial::spec::shell::quoted_path;
 use glomers_toolchains::from_here;
@@ -166,7 +166,7 @@ fn imports<'s>(source: &Source, lines: impl Iterator<Item = &'s str>, all: &[&So
         false => {
             let relative =
                 lines.flat_map(|line| line.split(['\'', '"'])).filter(|text| text.starts_with('.'));
-            relative.map(|text| normalized(&source.directory().join(text))).collect()
+            relative.map(|text| path_clean::clean(&source.directory().join(text))).collect()
         }
     };
     let is_imported = |other: &Source| {
@@ -196,17 +196,6 @@ fn python_modules(line: &str) -> Vec<PathBuf> {
     modules.push(package);
     modules.retain(|module| !module.as_os_str().is_empty());
     modules
-}
-
-/// A path without `.` and `..`. The file need not exist, because imports omit extensions.
-fn normalized(path: &Path) -> PathBuf {
-    path.components().fold(PathBuf::new(), |mut normal, part| {
-        match part {
-            Component::ParentDir => _ = normal.pop(),
-            part => normal.push(part),
-        }
-        normal
-    })
 }
 
 /// The indices of the script `start` and of its transitive imports.

@@ -65,7 +65,7 @@ impl Source {
         let extension = path.extension().unwrap_or_default().to_str()?;
         let is_wanted = ["", "mod", "toml"].contains(&extension) || is_source_extension(extension);
         path.metadata().ok().filter(|file| is_wanted && file.is_file() && file.len() <= MAX_FILE_BYTES)?;
-        let text = String::from_utf8_lossy(&fs::read(path).ok()?).trim_start_matches('\u{feff}').to_owned();
+        let text = encoding_rs::UTF_8.decode(&fs::read(path).ok()?).0.into_owned();
         let folded = text.replace('_', "").to_ascii_lowercase();
         (!extension.is_empty() || text.starts_with("#!")).then(|| Source {
             path: path.to_owned(),

@@ -17,7 +17,7 @@ const WIDTH: usize = 74;
 /// line.
 fn wrap(paragraph: &str) -> String {
     let (mut in_code, mut depth) = (false, 0);
-    let words = paragraph.split(|character| {
+    let words = paragraph.split_inclusive(|character| {
         match character {
             '`' => in_code = !in_code,
             '[' => depth += 1,
@@ -26,12 +26,8 @@ fn wrap(paragraph: &str) -> String {
         }
         character == ' ' && !in_code && depth == 0
     });
-    let mut lines: Vec<String> = Vec::new();
-    for word in words {
-        match lines.last_mut() {
-            Some(line) if line.len() + 1 + word.len() <= WIDTH => line.extend([" ", word]),
-            _ => lines.push(word.to_owned()),
-        }
-    }
-    lines.join("\n")
+    let words = Vec::from_iter(words.map(textwrap::core::Word::from));
+    let lines = textwrap::wrap_algorithms::wrap_first_fit(&words, &[WIDTH as f64]);
+    Vec::from_iter(lines.iter().map(|line| Vec::from_iter(line.iter().map(|it| it.word)).join(" ")))
+        .join("\n")
 }

@@ -186,15 +186,12 @@ fn handles(entry: &str, head: &[u8], extension: Option<&str>) -> bool {
     if let Some(known) = field("extension") {
         return extension.is_some_and(|extension| known.strip_prefix('.') == Some(extension));
     }
-    let Some(magic) = field("magic").and_then(from_hex) else { return false };
+    let Some(magic) = field("magic").and_then(|text| hex::decode(text).ok()) else { return false };
     let offset = field("offset").and_then(|offset| offset.parse().ok()).unwrap_or(0);
-    let mask = field("mask").and_then(from_hex).unwrap_or_else(|| vec![0xff; magic.len()]);
+    let mask =
+        field("mask").and_then(|text| hex::decode(text).ok()).unwrap_or_else(|| vec![0xff; magic.len()]);
     let Some(found) = head.get(offset..).and_then(|head| head.get(..magic.len())) else { return false };
     magic.iter().zip(&mask).zip(found).all(|((magic, mask), found)| magic & mask == found & mask)
-}
-
-fn from_hex(text: &str) -> Option<Vec<u8>> {
-    (0..text.len()).step_by(2).map(|at| u8::from_str_radix(text.get(at..at + 2)?, 16).ok()).collect()
 }
 
 #[cfg(test)]

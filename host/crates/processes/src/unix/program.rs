@@ -227,12 +227,7 @@ fn check_env(argument: &str) -> Result<(), Reason> {
 
 /// Looks up an executable in `PATH`. A name with a slash is resolved against the nodes' working directory.
 pub fn in_path(name: &str) -> Option<PathBuf> {
-    let is_program = |file: &PathBuf| file.is_file() && access(file, Access::EXEC_OK).is_ok();
-    if name.contains('/') {
-        return Some(std::env::temp_dir().join(name)).filter(is_program);
-    }
-    let path = std::env::var_os("PATH").unwrap_or_default();
-    std::env::split_paths(&path).map(|folder| folder.join(name)).find(is_program)
+    which::which_in(name, std::env::var_os("PATH"), std::env::temp_dir()).ok()
 }
 
 fn lossy(bytes: &[u8]) -> String {

@@ -36,8 +36,8 @@ fn registration(SourceFile { text, outline, .. }: &SourceFile, file: &str) -> Op
             .then(|| format!("\t_glomers.WatchVariable(\"{name}\", {}, {line}, &{name})\n", json!(file)))
     });
     let (calls, package): (String, _) = (calls.collect(), &outline.package);
-    let mut header =
-        text.trim_start_matches('\u{feff}').lines().take_while(|line| !line.starts_with("package "));
+    let (text, ..) = encoding_rs::UTF_8.decode(text.as_bytes());
+    let mut header = text.lines().take_while(|line| !line.starts_with("package "));
     let constraint = header
         .find(|line| line.starts_with("//go:build") || line.starts_with("// +build"))
         .unwrap_or_default();

@@ -14,7 +14,7 @@ use super::{Function, Line, SourceFile};
 /// Returns the instrumented source and the locations of its probes, or `None` if the source does not parse.
 /// `next_probe` is the first unused probe number.
 pub(super) fn instrument(text: &str, next_probe: &mut u32) -> Option<(String, SourceFile)> {
-    let text = text.strip_prefix('\u{feff}').unwrap_or(text);
+    let text = &*encoding_rs::UTF_8.decode(text.as_bytes()).0;
     let syntax = syn::parse_file(text).ok()?;
     let start = syntax.shebang.as_ref().map_or(0, String::len);
     let mut visitor =

@@ -282,10 +282,7 @@ fn sources_in(package: &Path) -> Result<Vec<File>> {
 /// Returns the path from `root` to `target` in the syntax of a `replace` directive. Both paths must be
 /// canonical.
 pub(super) fn relative(target: &Path, root: &Path) -> String {
-    let common = target.iter().zip(root).take_while(|(one, other)| one == other).count();
-    let start = match root.iter().count() - common {
-        0 => "./".to_owned(),
-        levels => "../".repeat(levels),
-    };
-    start + &target.iter().skip(common).map(|part| part.to_string_lossy()).collect::<Vec<_>>().join("/")
+    let path = pathdiff::diff_paths(target, root).unwrap_or_else(|| target.to_owned());
+    let start = if path.starts_with("..") { "" } else { "./" };
+    start.to_owned() + &path.to_string_lossy().replace(std::path::MAIN_SEPARATOR, "/")
 }

@@ -92,9 +92,8 @@ fn version(path: &Path) -> String {
 fn read(file: &Path) -> Result<String> {
     let bytes = fs::read(file).with_context(|| format!("cannot read {}", file.display()))?;
     // Python accepts other encodings if the file declares one, and Latin-1 is the usual one.
-    let text = String::from_utf8(bytes)
-        .unwrap_or_else(|error| error.as_bytes().iter().copied().map(char::from).collect());
-    Ok(text.trim_start_matches('\u{feff}').to_owned())
+    let (text, _, is_other) = encoding_rs::UTF_8.decode(&bytes);
+    Ok(if is_other { encoding_rs::mem::decode_latin1(&bytes) } else { text }.into_owned())
 }
 
 impl Modules {

@@ -19,7 +19,7 @@ pub(super) const REALLOC: &str = "(func (param i32 i32 i32 i32) (result i32))";
 
 /// Whether this host runs plugins of this version.
 pub(super) fn is_compatible(version: &str) -> bool {
-    version.strip_prefix(CONTRACT.track).is_some_and(|patch| patch.parse::<u32>().is_ok())
+    version.starts_with(CONTRACT.track) && semver::Version::parse(version).is_ok_and(|it| it.pre.is_empty())
 }
 
 /// The imports and exports of a module. Types are stored in the WebAssembly text format, because error

@@ -58,7 +58,7 @@ impl Directory {
             .filter(|(name, _)| !name.starts_with(['.', '_']) && !name.ends_with("_test.go"));
         let parse = |(name, text): (&str, &str)| File {
             name: name.to_owned(),
-            constraint: Constraint::of(name, text.trim_start_matches('\u{feff}')),
+            constraint: Constraint::of(name, &encoding_rs::UTF_8.decode(text.as_bytes()).0),
             outline: Outline::of(text),
         };
         let mut files: Vec<_> = files.map(parse).collect();

@@ -354,7 +354,7 @@ fn tokio_version(root: &Path) -> Option<(u32, u32)> {
     lock.get("package")?.as_array()?.iter().find_map(|package| {
         let version =
             package.get("version")?.as_str().filter(|_| package.get("name") == Some(&"tokio".into()))?;
-        Some((1, version.strip_prefix("1.")?.split('.').next()?.parse().ok()?))
+        semver::Version::parse(version).ok().filter(|it| it.major == 1).map(|it| (1, it.minor as u32))
     })
 }
 
