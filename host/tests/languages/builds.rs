@@ -111,7 +111,8 @@ fn a_wait_for_another_build_is_reported_and_ends_with_it() {
 fn one_signal_ends_dev_while_it_waits_for_a_lock() {
     let project = Project::with(&[("main.rs", "fn main() {}")]);
     let cache = glomers_runtime::guest::Cache::at(project.path("../cache"), u64::MAX);
-    let directory = glomers_runtime::guest::cache::build_directory(&cache, &project.path("main.rs")).unwrap();
+    let directory =
+        glomers_runtime::sandbox::cache::build_directory(&cache, &project.path("main.rs")).unwrap();
     fs::create_dir_all(&directory).unwrap();
     let lock = File::create(directory.join("lock")).unwrap();
     lock.lock().unwrap();

@@ -19,7 +19,6 @@ use crate::verdict::{Criteria, RunResult};
 
 /// A progress event of a campaign.
 #[derive(Clone, Copy)]
-#[non_exhaustive]
 pub enum Event<'a> {
     /// A run of a sweep or a hunt has finished. Sent from the thread that ran it.
     RunFinished(&'a Test, &'a Outcome),

@@ -69,7 +69,6 @@ impl Default for HuntOptions {
 
 /// The result of a hunt.
 #[derive(Default)]
-#[non_exhaustive]
 pub struct HuntSummary {
     /// The totals, including those of earlier hunts with the same corpus.
     pub tally: Tally,
@@ -94,7 +93,6 @@ pub struct HuntSummary {
 
 /// Why a hunt has no verdict.
 #[derive(Clone)]
-#[non_exhaustive]
 pub struct Inconclusive {
     /// The reason, in one line.
     pub reason: String,

@@ -24,7 +24,6 @@ use crate::verdict::Criteria;
 
 /// A front end's description of the test to run. [`Plan::new`] validates it.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Request {
     /// The code that the nodes run.
     pub source: Arc<dyn Source>,
@@ -69,7 +68,6 @@ impl Request {
 
 /// The purpose for which a plan is made.
 #[derive(Clone, Copy)]
-#[non_exhaustive]
 pub enum Goal<'a> {
     /// An ordinary test, with one or more seeds.
     Test,
@@ -80,7 +78,6 @@ pub enum Goal<'a> {
 }
 
 /// A validated test with its subject loaded.
-#[non_exhaustive]
 pub struct Plan {
     /// The test options, including the defaults that were added for a hunt or a replay.
     pub spec: TestSpec,

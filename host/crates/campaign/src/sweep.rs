@@ -38,7 +38,6 @@ pub struct SweepOptions<'a> {
 }
 
 /// A seed whose run did not pass.
-#[non_exhaustive]
 pub struct FailedSeed {
     /// The seed.
     pub seed: Seed,
@@ -60,7 +59,6 @@ pub struct FailedSeed {
 
 /// The result of a sweep.
 #[derive(Default)]
-#[non_exhaustive]
 pub struct SweepSummary {
     /// The failures, in the order of their seeds.
     pub failures: Vec<FailedSeed>,

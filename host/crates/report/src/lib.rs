@@ -21,15 +21,12 @@ pub mod port;
 pub mod recording;
 pub mod removal;
 mod series;
-#[doc(hidden)]
 pub mod sockets;
 pub mod spans;
 pub mod store;
 pub mod story;
-#[doc(hidden)]
 pub mod targets;
 pub mod trace;
-#[doc(hidden)]
 pub mod traffic;
 mod turns;
 pub mod verdict;

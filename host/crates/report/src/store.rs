@@ -1,9 +1,7 @@
 //! Stores the files of each run in `store/<workload>/<time>/` (spec §14).
 
-#[doc(hidden)]
 pub mod components;
 pub mod edn;
-#[doc(hidden)]
 pub mod elle;
 pub mod file;
 
@@ -90,7 +88,6 @@ pub fn write(folder: &Path, nodes: &[String], run: &Run, results: &Results) -> i
 }
 
 /// Writes a run's data files into `folder` like [`write()`], but takes `results` already serialized as JSON.
-#[doc(hidden)]
 pub fn write_serialized(folder: &Path, nodes: &[String], run: &Run, results: &str) -> io::Result<()> {
     let results = format!("{results}\n");
     fs::write(folder.join(RESULTS), &results)?;

@@ -43,7 +43,6 @@ const MAX_DIGITS: usize = 12;
 /// One line of a timeline.
 #[derive(Clone, Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct Event {
     /// The event's time in nanoseconds since the client load began.
     pub time_ns: u64,
@@ -118,13 +117,11 @@ pub fn timeline(recording: &Recording) -> Vec<String> {
 }
 
 /// Returns the line that a timeline has for a note of the simulator.
-#[doc(hidden)]
 pub fn note_line(recording: &Recording, note: &Note) -> String {
     lines(recording, vec![Event::of_note(recording, note)]).concat()
 }
 
 /// Returns the line that a timeline has for a fault. A fault without such a line is described by its kind.
-#[doc(hidden)]
 pub fn fault_line(fault: &Span) -> String {
     Event::new(fault.from_ns, &describe_fault(fault).unwrap_or_else(|| fault.family.clone())).text
 }
@@ -204,7 +201,6 @@ fn with_context(recording: &Recording, mut events: Vec<Event>) -> Vec<Event> {
 
 /// Returns the notes that the simulator recorded when a fault damaged a file, or when a node stopped because
 /// of a damaged file. The iterator is empty if the run injected no such fault.
-#[doc(hidden)]
 pub fn damage_notes(recording: &Recording) -> impl Iterator<Item = &Note> {
     let is_damage =
         |fault: &Span| describe_named(&fault.family).is_some_and(|row| row.damages == Some(Storage::File));

@@ -6,7 +6,6 @@ use serde::Serialize;
 
 /// A performance target (an upper limit on a metric), and the value that a run measured for the metric.
 #[derive(Clone, Debug, Serialize)]
-#[non_exhaustive]
 pub struct Measurement {
     /// The metric, such as `msgs-per-op`.
     pub name: String,

@@ -9,16 +9,24 @@ use super::{Unanswered, in_reply_to};
 /// A request to a key-value store.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Request {
+    /// The key, which is any JSON value.
     pub key: Value,
+    /// What to do with it.
     pub operation: Operation,
 }
 
+/// An operation on one key.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Operation {
+    /// Returns the value.
     Read,
+    /// Replaces the value.
     Write(Value),
+    /// Replaces the value if it is the expected one.
     Cas {
+        /// The expected value.
         from: Value,
+        /// The new value.
         to: Value,
         /// Whether a missing key is created, regardless of `from`.
         create: bool,
@@ -69,6 +77,7 @@ fn failed(code: ErrorCode, text: &str) -> Outcome {
     Outcome { reply: error(code, text), written: None }
 }
 
+/// The body of an error reply.
 pub fn error(code: ErrorCode, text: &str) -> String {
     let mut body = Vec::new();
     write_error_body(&mut body, code.0, text);

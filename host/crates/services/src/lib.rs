@@ -5,7 +5,6 @@
 //! the values in JetStream.
 
 // Shared with the JetStream services; not a stable API.
-#[doc(hidden)]
 pub mod kv;
 mod lin_kv;
 mod lin_tso;

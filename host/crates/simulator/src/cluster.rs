@@ -46,7 +46,6 @@ pub enum Output<'a> {
 
 /// A problem with a swap that the node survived.
 #[derive(Debug)]
-#[non_exhaustive]
 pub enum SwapIncident {
     /// The swap was done, but the host cannot confirm that all of the state arrived.
     Unverified(String),
@@ -65,9 +64,7 @@ pub enum SwapIncident {
 }
 
 /// What the user of a live run needs to know about a simulated plugin.
-#[doc(hidden)]
 #[derive(Default)]
-#[non_exhaustive]
 pub struct Condition {
     /// The hash of the version that the node runs, or restarts with.
     pub version: [u8; 32],
@@ -149,7 +146,6 @@ pub trait Cluster {
 
     /// Makes the client requests of a running plugin expire after `timeout`, if that is sooner than usual.
     /// `None` restores the usual timeout.
-    #[doc(hidden)]
     fn shorten_requests(&mut self, _node: usize, _timeout: Option<std::time::Duration>) {}
 
     /// Swaps a node's plugin for its successor as soon as possible, and reports the outcome as
@@ -164,7 +160,6 @@ pub trait Cluster {
     fn swap_to(&mut self, _node: usize, _build: usize, _is_forced: bool, _now_ns: u64) {}
 
     /// Like [`Cluster::swap_to`], in any mode.
-    #[doc(hidden)]
     fn order_swap(&mut self, node: usize, order: &SwapOrder, now_ns: u64) {
         if order.mode != SwapMode::Check {
             self.swap_to(node, order.build, order.mode != SwapMode::Plain, now_ns);
@@ -172,13 +167,11 @@ pub trait Cluster {
     }
 
     /// The version and the health of a simulated plugin.
-    #[doc(hidden)]
     fn condition(&self, _node: usize) -> Condition {
         Condition::default()
     }
 
     /// Names the handlers of a simulated plugin that have not ended. It does not change the run.
-    #[doc(hidden)]
     fn open_handlers(&mut self, _node: usize, _now_ns: u64) -> Option<String> {
         None
     }
@@ -248,7 +241,6 @@ pub trait Cluster {
     }
 
     /// The network stacks, files and client programs of the nodes, if they are simulated programs.
-    #[doc(hidden)]
     fn machines(&mut self) -> Option<&mut dyn Machines> {
         None
     }
@@ -264,7 +256,6 @@ pub trait Cluster {
     }
 
     /// The `msg_id` of each call of a plugin that timed out in the latest [`Cluster::fire`].
-    #[doc(hidden)]
     fn timed_out_calls(&mut self, _node: usize) -> &[u64] {
         &[]
     }

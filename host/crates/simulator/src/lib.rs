@@ -74,7 +74,6 @@ use crate::workload::Invocation;
 pub use self::outcome::Measurements;
 pub use self::readiness::Aborted;
 pub use self::run::live;
-#[doc(hidden)]
 pub use self::run::notes::of_entries as notes_of_entries;
 
 /// The values of `--strict`.
@@ -183,7 +182,6 @@ impl Test {
 
     /// Whether the run stops at the first evidence of a message loop. This is off by default for a schedule,
     /// which must keep the verdict that an earlier release gave it.
-    #[doc(hidden)]
     pub fn stops_loops(&self) -> bool {
         self.variation.message_loops.map_or(self.script.is_none(), |loops| loops == MessageLoops::Stop)
     }
@@ -197,7 +195,6 @@ impl Test {
 
     /// Whether the run uses search strategies, as a hunt does. Only such runs may differ from those of
     /// earlier releases.
-    #[doc(hidden)]
     pub fn is_search(&self) -> bool {
         self.strategies != Strategies::default()
     }
@@ -269,7 +266,6 @@ impl Run {
 
     /// Marks a failed run as aborted if a limitation of the simulator may be the cause. Returns whether it
     /// changed the run.
-    #[doc(hidden)]
     pub fn excuse_failure(&mut self) -> bool {
         // If any operation succeeded, the cluster does not depend on the missing localhost service.
         let has_served =
@@ -429,7 +425,6 @@ pub fn run_while(
 
 /// The workload instance for liveness probes. It is a separate one, so that they are identical in a seeded run and
 /// in its replay.
-#[doc(hidden)]
 pub fn prober_of(test: &Test) -> Option<Box<dyn workload::Workload>> {
     let may_probe = test.liveness.scope.is_some() || test.workload.descriptor().is_some();
     may_probe.then(|| workload::of_test(test).ok()).flatten()

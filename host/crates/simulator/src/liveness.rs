@@ -28,7 +28,6 @@ pub enum Scope {
 
 /// The liveness checks at the end of a run. All are off by default.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Liveness {
     /// Which faults end before the nodes are probed. `None` disables the probes.
     pub scope: Option<Scope>,
@@ -49,7 +48,6 @@ impl Liveness {
 
 /// The result of the liveness check. Times are in nanoseconds since the load began.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Recovery {
     /// When the faults ended.
     pub healed_ns: u64,
@@ -115,7 +113,6 @@ pub(crate) fn pile_up(run: &Run) -> Option<String> {
 
 /// How a cluster failed to recover.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub enum Failure {
     /// These probes never completed.
     Stuck(Vec<StuckProbe>),
@@ -134,7 +131,6 @@ pub enum Failure {
 
 /// A request that a node never completed.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct StuckProbe {
     /// The node's name.
     pub node: String,
@@ -151,7 +147,6 @@ pub struct StuckProbe {
 /// The `liveness` section of `results.json`.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct LivenessResult {
     /// When the faults ended, in nanoseconds since the load began.
     pub healed: u64,

@@ -96,7 +96,6 @@ impl Log {
 }
 
 /// Whether a node logged an exception.
-#[doc(hidden)]
 pub fn has_exception(logs: &[Log]) -> bool {
     logs.iter().any(|log| exceptions::find(log, "").next().is_some())
 }

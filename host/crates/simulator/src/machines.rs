@@ -8,7 +8,6 @@ use crate::nemesis::FileDamage;
 
 /// The ports of a node's machine.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Ports {
     /// The addresses on which the node listens.
     pub listeners: Vec<SocketAddrV4>,
@@ -20,7 +19,6 @@ pub struct Ports {
 
 /// How the nodes of a cluster are started.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Startup {
     /// All nodes start together, and every exit is a crash.
     #[default]

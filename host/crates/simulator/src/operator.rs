@@ -24,7 +24,6 @@ const MAX_NAME: usize = 64;
 
 /// The actions, settings, faults and invariants that a plugin declares for `host hunt`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Declaration {
     /// The operator actions that the plugin handles.
     pub actions: Vec<String>,

@@ -48,7 +48,6 @@ pub fn uniform(rng: &mut Stream, mean: u64) -> u64 {
 
 /// Draws a number from `least`, which must be positive, to `most`. Each order of magnitude is about equally
 /// likely.
-#[doc(hidden)]
 pub fn log_uniform(rng: &mut Stream, least: u64, most: u64) -> u64 {
     let base = least << rng.random_range(0..=(most / least).max(1).ilog2());
     rng.random_range(base..base * 2).min(most)
@@ -56,7 +55,6 @@ pub fn log_uniform(rng: &mut Stream, least: u64, most: u64) -> u64 {
 
 /// Draws a power of two with which to scale a limit that has no natural bound. The factor starts at 1, and
 /// keeps doubling with probability 1/6 until it reaches `most`.
-#[doc(hidden)]
 pub fn heavy_tail(rng: &mut Stream, most: u32) -> u32 {
     let mut factor = 1;
     while factor < most && rng.random_ratio(1, 6) {

@@ -12,7 +12,6 @@ use crate::journal::MessageId;
     Clone, Copy, Debug, Default, PartialEq, Eq, clap::ValueEnum, serde::Serialize, serde::Deserialize,
 )]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum ProtocolViolations {
     /// Fail if Maelstrom's test would certainly fail.
     #[default]

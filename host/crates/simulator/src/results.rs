@@ -222,7 +222,6 @@ impl Results {
     }
 
     /// The lines that explain [`Results::reason`]: the details of its finding, which include the causes.
-    #[doc(hidden)]
     pub fn explanation(&self) -> Vec<&str> {
         let details =
             self.gravest().or(self.unjudged.first()).into_iter().flat_map(|finding| &finding.details);

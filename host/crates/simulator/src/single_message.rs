@@ -20,7 +20,6 @@ const NS_PER_MS: u64 = 1_000_000;
 
 /// A delay above this makes a run expensive. Only a late message or a late copy is worth it, because
 /// [`Plot::Outage`] already stops nodes for so long.
-#[doc(hidden)]
 pub const LONG_DELAY_MS: u64 = 8_000;
 
 /// A message, and the fault that hits it.
@@ -51,7 +50,6 @@ pub(crate) enum MessageFault {
 
 /// The types of message that a run could choose from, and the one that it chose.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Coverage {
     /// The types of all messages that a fault could have hit.
     pub seen: BTreeSet<String>,

@@ -19,7 +19,6 @@ const TIMED_ONE_IN: u32 = 3;
 
 /// A way to steer runs towards bugs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum Strategy {
     /// Short runs in which one fault follows another without healing, under sparse load.
     Rounds,
@@ -78,7 +77,6 @@ impl Strategy {
 
 /// A set of strategies, and the plugin settings to vary. As text, a comma list of the strategies.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Strategies {
     enabled: Vec<Strategy>,
     /// Plugin settings, each with the values that a run chooses from.
@@ -147,7 +145,6 @@ impl fmt::Display for Strategies {
 /// What happens at the first evidence of a message loop.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum, serde::Serialize, serde::Deserialize)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum MessageLoops {
     /// End the run without a verdict.
     Stop,
@@ -158,19 +155,19 @@ pub enum MessageLoops {
 }
 
 /// A delay that a search can choose. Each has the name of the flag that sets it.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum, serde::Serialize, serde::Deserialize)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum Delay {
+    /// The delay of a message.
     Latency,
+    /// The wait for a processor.
     SchedulingJitter,
+    /// The duration of a disk sync.
     SyncLatency,
 }
 
 /// A run ends once it has taken `events`, and its nodes have sent more than `messages` to each other and to
 /// services.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Budget {
     /// The number of events below which a run is always completed.
@@ -188,7 +185,6 @@ impl Budget {
 
 /// A moment from which the rounds of a run draw their choices from another seed. Up to that moment the run is
 /// unchanged.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Branch {
     /// The time of the branch, in nanoseconds since the load began.
@@ -198,9 +194,7 @@ pub struct Branch {
 }
 
 /// The plan of a run whose sparse load has one main fault instead of rounds.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Plot {
     /// One long outage.
     Outage {
@@ -227,25 +221,20 @@ impl Plot {
 
 /// The settings that strategies or flags have chosen for one run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Variation {
     /// If rounds replace the steady load and the nemesis, the length of a long round in milliseconds.
     pub rounds: Option<u64>,
     /// The main fault, if the run has one in place of rounds.
-    #[doc(hidden)]
     pub plot: Option<Plot>,
     /// Whether the run ends with its load, because it only shows which messages a fault can hit.
     pub(crate) is_census: bool,
     /// The message that such a run has chosen for [`Plot::SingleMessage`].
     pub(crate) target: Option<Target>,
     /// Whether some clients of the sparse load give up early.
-    #[doc(hidden)]
     pub clients_give_up: bool,
     /// Whether some clients of the sparse load send a failed request again.
-    #[doc(hidden)]
     pub clients_retry: bool,
     /// The largest difference between two wall clocks during the load, in milliseconds.
-    #[doc(hidden)]
     pub max_skew_ms: u64,
     /// Whether a message between nodes is still delivered if its receiver restarts while it is in flight.
     pub keeps_in_flight: bool,
@@ -254,7 +243,6 @@ pub struct Variation {
     /// The delays that end with the faults.
     pub transient_delays: Vec<Delay>,
     /// Whether requests carry scattered integers in place of consecutive keys and values.
-    #[doc(hidden)]
     pub scatters_values: bool,
     /// Plugin settings in addition to those of every run.
     pub settings: Vec<(String, String)>,
@@ -270,13 +258,10 @@ pub struct Variation {
     /// What happens at the first evidence of a message loop, unless the default applies.
     pub message_loops: Option<MessageLoops>,
     /// When output that Maelstrom rejects makes the run invalid, unless the default applies.
-    #[doc(hidden)]
     pub protocol_violations: Option<ProtocolViolations>,
     /// Ends a long run that has sent too many messages.
-    #[doc(hidden)]
     pub budget: Option<Budget>,
     /// Whether a run that measures coverage checks invariants only every few events.
-    #[doc(hidden)]
     pub samples_states: bool,
     /// The limit on recorded states, if the user did not request them.
     pub(crate) state_budget: Option<StateBudget>,
@@ -285,16 +270,13 @@ pub struct Variation {
     /// Whether a user chose the operations and faults in `host shell`.
     pub is_shell: bool,
     /// The points at which other seeds take over the rounds, in order of time.
-    #[doc(hidden)]
     pub branches: Vec<Branch>,
     /// How long the cluster needs to serve requests again after it has lost a node, if that is known.
     /// Otherwise 0.
     pub failover_ns: u64,
     /// The failover time after a process crash, if it is known to be much shorter than `failover_ns`.
-    #[doc(hidden)]
     pub crash_failover_ns: Option<u64>,
     /// Whether the run only measures the failover time, instead of applying a load.
-    #[doc(hidden)]
     pub measures_failover: bool,
     /// The other plugins of the run: those with which some nodes start, and the upgrade.
     #[cfg(feature = "wasm")]

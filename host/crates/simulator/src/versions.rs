@@ -30,7 +30,6 @@ impl Eq for Version {}
 
 /// The plugins that a run uses in addition to the main one, for mixed versions and upgrades.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Versions {
     /// Nodes that start with another plugin, by name.
     pub initial: Vec<(String, Version)>,

@@ -34,7 +34,6 @@ pub enum Purpose<'a> {
 }
 
 /// The outcome of one build of a plugin.
-#[non_exhaustive]
 pub struct Build {
     /// The path of the Wasm component to run. If compilation failed, the error includes the compiler's first
     /// diagnostic.

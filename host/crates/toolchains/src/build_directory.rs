@@ -6,7 +6,8 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use anyhow::{Context, Result};
-use glomers_runtime::guest::{Cache, cache};
+use glomers_runtime::guest::Cache;
+use glomers_runtime::sandbox::cache;
 use glomers_runtime::sandbox::file_lock::FileLock;
 
 /// A cache directory for the build outputs of one source file or source directory. It is locked until this

@@ -15,7 +15,6 @@ use super::cargo_metadata::{Metadata, Package};
 
 /// The build profile of a plugin.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Profile {
     /// For production: uses the workspace's Cargo profile unchanged.
     Release,

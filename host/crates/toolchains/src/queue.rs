@@ -9,7 +9,7 @@ use std::time::Duration;
 use std::{env, fs};
 
 use glomers_protocol::watch;
-use glomers_runtime::guest::cache;
+use glomers_runtime::sandbox::cache;
 use glomers_runtime::sandbox::file_lock::FileLock;
 use serde::Serialize;
 use serde::de::DeserializeOwned;

@@ -28,7 +28,3 @@ pub use types::{
 pub use crate::sandbox::{
     Cache, LastWords, Level, Limits, Origin, Rejected, Sandbox, Surroundings, Trap, TrapCause,
 };
-
-// The first release exported `cache` from this module, so the path must keep working.
-#[doc(hidden)]
-pub use crate::sandbox::cache;

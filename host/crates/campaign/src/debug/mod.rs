@@ -6,7 +6,6 @@
 //!
 //! The terminal and the browser page accept the same commands; see [`commands`].
 
-#[doc(hidden)]
 pub mod causes;
 pub mod commands;
 mod comparison;
@@ -17,10 +16,8 @@ pub mod server;
 mod states;
 mod stop;
 // Hidden modules are shared with the CLI, and are not a stable API.
-#[doc(hidden)]
 pub mod telling;
 pub mod terminal;
-#[doc(hidden)]
 pub mod track;
 mod what_if;
 mod why;

@@ -3,7 +3,6 @@
 
 /// The features that a subject supports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Capabilities {
     /// Clocks and disks are simulated, so a seed or a schedule reproduces a run exactly.
     pub virtual_time: bool,
@@ -21,7 +20,6 @@ pub struct Capabilities {
 
 /// The transport that carries messages between nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Transport {
     /// The simulated network, which supports every message fault.
     Simulated,

@@ -146,7 +146,8 @@ impl ServerSource {
         }
         let Some(table) = toml_file::read::<File>(file)?.server else { return Ok(None) };
         let place = |key: &str| format!("{}, `{key}` of [server]", file.display());
-        let defaults: TestSpec = stored::without_retired(&table.flags).parse().with_context(|| place("flags"))?;
+        let defaults: TestSpec =
+            stored::without_retired(&table.flags).parse().with_context(|| place("flags"))?;
         let none = FirstTable::default();
         let first = table.first.as_ref().unwrap_or(&none);
         for (key, args) in

@@ -99,7 +99,6 @@ impl Keeping {
     }
 
     /// Like [`Self::keep`], but also records the run's performance targets in its results and its schedule.
-    #[doc(hidden)]
     pub fn keep_with_targets(
         &self,
         test: &Test,

@@ -2,7 +2,6 @@
 //! sweeps and challenges all run through a trial. Command-line flags are parsed before the trial is created.
 
 pub(crate) mod builds;
-#[doc(hidden)]
 pub mod components;
 pub(crate) mod declared;
 mod keep;

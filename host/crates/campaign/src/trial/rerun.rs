@@ -29,7 +29,6 @@ use crate::subject::Subject;
 const COUNTEREXAMPLE_FACTOR: usize = 64;
 
 /// A run with every event of its nodes recorded.
-#[non_exhaustive]
 pub struct RecordedRun {
     /// The test configuration that reproduces exactly this outcome.
     pub test: Test,

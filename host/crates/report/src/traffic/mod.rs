@@ -36,7 +36,6 @@ pub fn spreads_values(workload: &str) -> bool {
 /// as servers.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct Traffic {
     /// The number of messages sent between servers.
     pub sent: usize,
@@ -55,7 +54,6 @@ pub struct Traffic {
 /// Statistics and sample paths of the propagation of broadcast values.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct Trace {
     /// The number of messages that nodes received from other nodes or from services such as `lin-kv`.
     pub delivered: usize,

@@ -18,7 +18,6 @@ const MAX_LINKS: usize = 40 * 40;
 
 /// The message counts for one message type.
 #[derive(Debug, Serialize)]
-#[non_exhaustive]
 pub struct TypeCount {
     /// The name of the type, or an empty string for messages without one.
     pub name: String,
@@ -34,7 +33,6 @@ pub struct TypeCount {
 
 /// The message counts for the link from one server to another.
 #[derive(Debug, Serialize)]
-#[non_exhaustive]
 pub struct LinkCount {
     /// The name of the sending server.
     pub from: String,

@@ -16,7 +16,6 @@ const MAX_VALUES_PER_ROLE: usize = 3;
 /// The reason why the report shows the path of a particular broadcast value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum Role {
     /// The broadcast value is missing from the clients' final reads.
     Lost,
@@ -34,7 +33,6 @@ pub enum Role {
 /// client.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct Spread {
     /// The broadcast value.
     pub value: i64,
@@ -57,7 +55,6 @@ pub struct Spread {
 /// The first arrival of a broadcast value at a node, or at one key of a key-value service.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct Arrival {
     /// Where the value arrived: the name of a node, or of a service and a key, such as `lin-kv[log]`.
     pub place: String,
@@ -83,7 +80,6 @@ pub struct Arrival {
 /// A client read that omitted a broadcast value, although the node had already received that value.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct LateRead {
     /// The node that was read.
     pub node: String,

@@ -16,7 +16,6 @@ const MAX_TYPES: usize = 200;
 /// The extremes of one run, or of all runs of a hunt.
 #[derive(Clone, Debug, Default, Serialize)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct Reach {
     /// The length of the longest partition, pause or downtime.
     pub longest_outage_ms: u64,

@@ -10,7 +10,6 @@ const MAX_COUNT: u32 = 4;
 
 /// The kinds of situations. A search gives each kind the same share, however many situations it has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-#[non_exhaustive]
 pub enum Class {
     /// The nodes reach a state that an assertion marks, for the n-th time.
     Assertion,
@@ -22,7 +21,6 @@ pub enum Class {
 
 /// The first time that a run reached a situation.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct Visit {
     /// The kind of situation.
     pub class: Class,

@@ -48,7 +48,6 @@ pub struct Journal {
 }
 
 /// One of [`Journal::reasons`] as a phrase, such as `dropped by a partition`.
-#[doc(hidden)]
 pub fn describe_drop(reason: &str) -> &'static str {
     let phrases = [
         (DropReason::Partition, "dropped by a partition"),
@@ -105,7 +104,6 @@ impl Journal {
     }
 
     /// Whether any message is a segment of a simulated socket.
-    #[doc(hidden)]
     pub fn has_segments(&self) -> bool {
         self.has_segments
     }

@@ -6,7 +6,6 @@ use super::MessageId;
 
 /// A timeline event: a schedule entry that took effect, a call's timeout, or a write by the liveness check.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Note {
     /// The event's time in nanoseconds since the load began, or 0 if it preceded the load.
     #[serde(rename = "time")]
@@ -17,7 +16,6 @@ pub struct Note {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub message: Option<MessageId>,
     /// If the event is a call's timeout, the caller's index in the cluster and the call's `msg_id`.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub timeout: Option<(usize, u64)>,
 }

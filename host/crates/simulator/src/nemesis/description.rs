@@ -6,7 +6,6 @@ use crate::random::Stream;
 
 /// The properties of one kind of fault, for fault planners and user interfaces.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Description {
     /// The fault.
     pub fault: Fault,
@@ -71,7 +70,6 @@ pub struct Command {
 
 /// A capability that a fault needs from the test environment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Requirement {
     /// Nodes that the test starts, which every test has.
     Nodes,

@@ -31,13 +31,11 @@ const NONE: &str = "none";
 
 impl Faults {
     /// The kinds of fault in the set.
-    #[doc(hidden)]
     pub fn kinds(&self) -> &[Fault] {
         &self.faults
     }
 
     /// Returns the subset that `is_chosen` accepts. Swap and upgrade settings are kept.
-    #[doc(hidden)]
     pub fn only(&self, mut is_chosen: impl FnMut(Fault) -> bool) -> Faults {
         let chosen = self.faults.iter().copied().filter(|fault| is_chosen(*fault));
         self.with(chosen.collect())
@@ -67,7 +65,6 @@ impl Faults {
     }
 
     /// Whether the set contains `fault`.
-    #[doc(hidden)]
     pub fn has(&self, fault: Fault) -> bool {
         self.faults.contains(&fault)
     }

@@ -14,7 +14,6 @@ use crate::random::log_uniform;
 
 /// A kind of fault. Add new variants at the end, because their positions seed the choice of targeted faults.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Fault {
     /// Cuts links between nodes, in one of Maelstrom's four ways (spec §10.2).
     Partition,

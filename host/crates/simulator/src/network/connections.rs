@@ -10,7 +10,6 @@ pub const NETWORK: &str = "network";
 /// The delivery guarantee of links between nodes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum LinkMode {
     /// Messages can be lost, duplicated and reordered.
     #[default]

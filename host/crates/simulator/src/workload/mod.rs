@@ -53,7 +53,6 @@ pub use lin_kv::RegisterLevel;
 pub use operation::{Clients, Draws, Final, Invocation, OperationKind, Step};
 pub use options::{Flags, KafkaStart, Options};
 pub use reply::{Malformed, Schema, Type, said, told_error};
-#[doc(hidden)]
 pub use strict::apply_strict_checks;
 pub use topology::Topology;
 pub use unlucky::{MIN_TRIES, unlucky_operations};
@@ -184,7 +183,6 @@ pub trait Workload {
 
     /// Checks the replies that [`check`](Workload::check) ignores. It is called only after
     /// `check` has found no violation. Returns warnings, of which those marked strict become violations.
-    #[doc(hidden)]
     fn check_ignored_replies(&self, history: &History) -> Vec<Finding> {
         let _ = history;
         Vec::new()

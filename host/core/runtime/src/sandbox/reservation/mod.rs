@@ -21,7 +21,6 @@ const SHARED_GROWTH_DIVISOR: u64 = 32;
 
 /// The process's limits in bytes. `None` is unlimited.
 #[derive(Clone, Copy, Debug, Default)]
-#[non_exhaustive]
 pub struct ProcessLimits {
     /// The limit on virtual address space (`ulimit -v`).
     pub address_space: Option<u64>,
