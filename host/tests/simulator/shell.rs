@@ -257,7 +257,7 @@ fn a_failure_is_stored_with_its_states() {
     assert!(!text.contains("side effect"), "{text}");
     fs::remove_dir_all(place.0.path().join("store/latest/plugin-builds")).unwrap();
     assert!(!place.run("report store/latest", "", 0, &[]).contains("warning"));
-    place.run("report store/latest --file turns.jsonl", "", 0, &["\"state\""]);
+    place.run("report store/latest --file turns.jsonl", "", 0, &["\"change\""]);
 }
 
 #[test]
