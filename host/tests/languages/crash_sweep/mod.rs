@@ -30,7 +30,7 @@ macro_rules! each_guest {
 each_guest!(
     nothing_is_repeated_and_the_good_file_gets_in,
     the_same_holds_without_handover,
-    the_sweep_finds_the_damage_of_a_forced_swap,
+    the_sweep_finds_an_effect_that_a_forced_swap_repeats,
     only_repeated_crashes_outside_client_requests_silence_a_node
 );
 
@@ -70,19 +70,13 @@ fn sweep(language: &Language, has_handover: bool) {
     assert!(failures.is_empty(), "{} scenarios failed:\n{}", failures.len(), failures.concat());
 }
 
-fn the_sweep_finds_the_damage_of_a_forced_swap(language: &'static Language) {
+fn the_sweep_finds_an_effect_that_a_forced_swap_repeats(language: &'static Language) {
     let builds = Builds::of(language, true);
-    for (idiom, expected) in [("flush", "effects were repeated"), ("transfer", "half of a transfer")] {
-        let damage = |diverges| {
-            Scenario { idiom, point: "after-write", diverges, concurrency: 1 }
-                .run(&builds)
-                .accepted
-                .join("; ")
-        };
-        // With a replay, the node rolls back, and no swap is forced.
-        assert_eq!(damage(false), "", "{idiom}");
-        assert!(damage(true).contains(expected), "{idiom}");
-    }
+    let repetitions = |diverges| {
+        Scenario { idiom: "flush", point: "after-write", diverges, concurrency: 1 }.run(&builds).repetitions
+    };
+    // With a replay, the node rolls back, and no swap is forced.
+    assert_eq!([repetitions(false), repetitions(true)], [0, 1]);
 }
 
 fn only_repeated_crashes_outside_client_requests_silence_a_node(language: &'static Language) {

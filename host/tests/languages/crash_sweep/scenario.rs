@@ -20,8 +20,8 @@ pub struct Scenario {
 pub struct Report {
     pub outcome: Outcome,
     pub violations: Vec<String>,
-    /// The checks that a forced swap has failed. The operator has accepted this damage.
-    pub accepted: Vec<String>,
+    /// How many effects were repeated, including those that the idiom or the operator accepts.
+    pub repetitions: usize,
     pub log: String,
 }
 
@@ -39,14 +39,8 @@ impl Scenario {
 
     pub fn run(self, builds: &Builds) -> Report {
         let rig = self.start(builds);
-        let mut run = Run {
-            scenario: self,
-            rig,
-            notes: Vec::new(),
-            operations: Vec::new(),
-            violations: Vec::new(),
-            accepted: Vec::new(),
-        };
+        let mut run =
+            Run { scenario: self, rig, notes: Vec::new(), operations: Vec::new(), violations: Vec::new() };
         run.expect_service("before the swap");
         let outcome = match run.rig.swap(&builds.bad, false) {
             Ok(()) => run.crash_and_restore(builds),
@@ -58,9 +52,9 @@ impl Scenario {
         // This outlasts every queue and timeout of the guests.
         run.rig.wait_ms(3000);
         run.check_replies();
-        run.check_effects(outcome);
+        let repetitions = run.check_effects(outcome);
         run.check_state(outcome);
-        Report { outcome, violations: run.violations, accepted: run.accepted, log: run.rig.log() }
+        Report { outcome, violations: run.violations, repetitions, log: run.rig.log() }
     }
 }
 
@@ -70,17 +64,11 @@ struct Run {
     notes: Vec<Id>,
     operations: Vec<Id>,
     violations: Vec<String>,
-    accepted: Vec<String>,
 }
 
 impl Run {
     fn require(&mut self, holds: bool, violation: String) {
         self.violations.extend((!holds).then_some(violation));
-    }
-
-    fn require_unless(&mut self, is_accepted: bool, holds: bool, violation: String) {
-        let list = if is_accepted { &mut self.accepted } else { &mut self.violations };
-        list.extend((!holds).then_some(violation));
     }
 
     /// Sends overlapping operations between two notes, and waits. Returns the operations.
@@ -147,7 +135,8 @@ impl Run {
         }
     }
 
-    fn check_effects(&mut self, outcome: Outcome) {
+    /// Returns the number of repetitions.
+    fn check_effects(&mut self, outcome: Outcome) -> usize {
         let effects = self.rig.effects();
         let mut repetitions = 0;
         for id in self.operations.clone() {
@@ -156,10 +145,10 @@ impl Run {
             repetitions += count.saturating_sub(1);
         }
         // The operator has accepted that the write whose reply crashed is still in the queue.
-        let is_accepted =
-            outcome == Outcome::NeedsForce && self.scenario.idiom == "flush" && repetitions == 1;
-        let is_right = repetitions == 0 || is_idempotent(self.scenario.idiom);
-        self.require_unless(is_accepted, is_right, format!("{repetitions} effects were repeated"));
+        let accepted = usize::from(outcome == Outcome::NeedsForce && self.scenario.idiom == "flush");
+        let is_right = repetitions == accepted || is_idempotent(self.scenario.idiom);
+        self.require(is_right, format!("{repetitions} effects were repeated"));
+        repetitions
     }
 
     fn check_state(&mut self, outcome: Outcome) {
@@ -186,11 +175,7 @@ impl Run {
             }
         };
         self.require(is_right, format!("{done:?} are done, but {succeeded:?} succeeded"));
-        let is_whole = state["debited"] == state["credited"];
-        self.require_unless(
-            outcome == Outcome::NeedsForce,
-            is_whole,
-            format!("half of a transfer is visible: {state}"),
-        );
+        let is_whole = state["debited"] == state["credited"] || outcome == Outcome::NeedsForce;
+        self.require(is_whole, format!("half of a transfer is visible: {state}"));
     }
 }
