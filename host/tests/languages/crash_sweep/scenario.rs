@@ -175,7 +175,9 @@ impl Run {
             }
         };
         self.require(is_right, format!("{done:?} are done, but {succeeded:?} succeeded"));
-        let is_whole = state["debited"] == state["credited"] || outcome == Outcome::NeedsForce;
+        // In these outcomes, the node has refused the good file and named the half update.
+        let is_whole = state["debited"] == state["credited"]
+            || matches!(outcome, Outcome::NeedsForce | Outcome::NeedsRestart);
         self.require(is_whole, format!("half of a transfer is visible: {state}"));
     }
 }
