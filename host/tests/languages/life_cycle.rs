@@ -38,8 +38,8 @@ mod lost_work {
             "js" => "the interval at plugin.js:44",
             "python" => "the task heartbeat at plugin.py:28",
             "zig" => "the timer for `beat`",
-            "c" => "the timer at plugin.c:49",
-            _ => "the timer at plugin.cpp:28",
+            "c" => "the timer at plugin.c:48",
+            _ => "the timer at plugin.cpp:27",
         };
         node.expect_refusal(&plugin, &format!("would not come back: {name};"));
         assert!(node.now_ms() < 1000, "clients do not wait for a loop");
