@@ -10,7 +10,7 @@ const FIRST_RELEASE: &str = "be001423";
 #[test]
 fn the_run_model_of_a_schedule_decides_its_clocks_and_its_verdict() {
     for fixtures in Fixtures::since(FIRST_RELEASE) {
-        for (name, verdict, older_status) in [("clocks", "valid", 0), ("outage", "unknown", 1)] {
+        for (name, verdict, older_status) in [("clocks", "valid", 0), ("outage", "unknown", 2)] {
             let run = format!("model-runs/{name}");
             assert_eq!(replay_journal(&fixtures, &run)["verdict"], verdict, "{name}");
             let schedule = format!("{run}/schedule.json");

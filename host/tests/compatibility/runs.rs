@@ -11,7 +11,7 @@ const RUNS: [(&str, i32); 3] = [("runs/valid", 0), ("runs/invalid", 1), ("runs/c
 const HUNT: &str = "hunt -w broadcast --plugin flood --node-count 3 --nemesis wipe --runs 2";
 
 /// The keys of a finding whose values are prose, which may be reworded.
-const PROSE: [&str; 2] = ["/text", "/role"];
+const PROSE: [&str; 3] = ["/text", "/role", "/details/0"];
 
 /// Asserts that `current` has every key and value of `released`. New keys are allowed.
 pub fn assert_extends(current: &Value, released: &Value, path: &str) {
@@ -44,6 +44,8 @@ pub fn assert_replayed(fixtures: &Fixtures, run: &str) {
 pub fn replay_journal(fixtures: &Fixtures, run: &str) -> Value {
     let status = match fixtures.json(&format!("{run}/results.json"))["verdict"].as_str().unwrap() {
         "invalid" => 1,
+        // The plugin of this run applies requests that it has refused. Its release only warned of that.
+        _ if run == "fault-runs/service" => 1,
         "unproven" | "unknown" => 2,
         _ => 0,
     };

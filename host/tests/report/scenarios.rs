@@ -25,7 +25,7 @@ pub(super) fn replay(scenario: &str, flags: &[&str]) -> Finished {
     let file = folder.path().join("scenario.json");
     fs::write(&file, scenario).unwrap();
     let run = test_with(&[&["--schedule", file.to_str().unwrap()], flags].concat());
-    assert!(run.status() <= 1, "{}{}", run.stdout(), run.stderr());
+    assert!(run.status() <= 2, "{}{}", run.stdout(), run.stderr());
     run
 }
 

@@ -31,7 +31,7 @@ fn a_plugin_that_refuses_most_of_what_it_is_asked_does_not_pass() {
     for words in [format!("{words} --seed 1"), format!("{words} --seeds 2")] {
         let run = test(&words);
         let last_words = "No anomalies found, but most `generate` operations did not succeed.";
-        assert_eq!((run.status(), run.stdout().contains(last_words)), (0, true), "{}", run.stdout());
+        assert_eq!((run.status(), run.stdout().contains(last_words)), (2, true), "{}", run.stdout());
     }
 }
 

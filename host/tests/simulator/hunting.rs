@@ -206,26 +206,14 @@ fn what_cannot_work_is_not_tried_for_an_hour() {
 const WITHOUT_CAS: &str = "-w lin-kv --plugin lin-kv --values 1000000 --nemesis partition --no-report";
 
 #[test]
-fn where_one_operation_never_succeeds_the_others_still_prove_something() {
+fn a_search_in_which_one_operation_never_succeeds_is_unproven() {
     let output = hunt(&format!("{WITHOUT_CAS} --strategies=none --runs 3"), &[]);
-    assert_eq!(output.status.code(), Some(0), "{}", told(&output));
-    assert!(
-        told(&output).contains("warning in 3 of 3 runs, such as --seed 1: no `cas`"),
-        "{}",
-        told(&output)
-    );
+    assert_eq!(output.status.code(), Some(2), "{}", told(&output));
+    assert!(told(&output).contains("unproven: with --seed 1, no `cas`"), "{}", told(&output));
     let sweep = test(&format!("{WITHOUT_CAS} --swarm --seeds 3"));
-    assert_eq!(sweep.status(), 0, "{}", sweep.stdout());
-    assert!(
-        sweep.stdout().contains("warning in 3 of 3 runs, such as --seed 1: no `cas`"),
-        "{}",
-        sweep.stdout()
-    );
-    assert_eq!(
-        test(&format!("{WITHOUT_CAS} --seeds 1 --no-shrink")).status(),
-        1,
-        "Maelstrom's verdict stays"
-    );
+    assert_eq!(sweep.status(), 2, "{}", sweep.stdout());
+    assert!(sweep.stdout().contains("no `cas`"), "{}", sweep.stdout());
+    assert_eq!(test(&format!("{WITHOUT_CAS} --seeds 1 --no-shrink")).status(), 2);
 }
 
 #[test]

@@ -256,3 +256,33 @@ fn a_read_of_what_nobody_wrote_is_invalid() {
     assert_eq!(run.status(), 1, "{}", run.stdout());
     assert!(told(&unwrapped(&run)).is_some_and(|line| !line.contains("warning: ")), "{}", run.stdout());
 }
+
+#[test]
+fn why_a_node_is_mute_is_told_as_far_as_it_shows() {
+    let astray =
+        r#"read line; echo '{"src":"n1","dest":"n1","body":{"type":"echo_ok","echo":"","in_reply_to":1}}';"#;
+    for (does, told) in [
+        (astray, r#"; its "echo_ok" to c"#),
+        ("read line; echo KeyError: 3 >&2;", "; its last line on standard error: KeyError: 3"),
+        ("read line;", "; check that the node handles `echo` and flushes standard output after each message"),
+        ("while read line; do :; done; echo held;", "only after its input was closed; flush standard output"),
+    ] {
+        let run = script(&format!("{INIT_OK} {does} cat >/dev/null"), &[]);
+        assert!(run.stdout().contains(told), "{}", run.stdout());
+    }
+}
+
+#[test]
+fn a_service_is_told_of_with_what_it_could_make_of_a_request() {
+    let ask = |body: &str| format!(r#"read line; echo '{{"src":"n1","dest":"seq-kv","body":{body}}}';"#);
+    for (body, told) in [
+        (
+            r#"{"type":"write","key":1,"msg_id":1}"#,
+            "it sent seq-kv a request without `value`, which counts as null",
+        ),
+        (r#"{"type":"read","key":1}"#, "it sent seq-kv a request without `msg_id`"),
+    ] {
+        let run = script(&format!("{INIT_OK} {} cat >/dev/null", ask(body)), &[]);
+        assert!(run.stdout().contains(told), "{}", run.stdout());
+    }
+}

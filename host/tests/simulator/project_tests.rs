@@ -4,7 +4,7 @@ use std::fs;
 use std::process::Command;
 
 use glomers_test_support::host_executable;
-use glomers_test_support::plugins::plugins;
+use glomers_test_support::plugins::plugin;
 use glomers_test_support::process::{Process, output};
 use serde_json::Value;
 use tempfile::TempDir;
@@ -16,7 +16,7 @@ impl Project {
     fn with(flags: &str) -> Project {
         let place = tempfile::tempdir().unwrap();
         fs::create_dir(place.path().join("below")).unwrap();
-        fs::copy(plugins().join("echo.wasm"), place.path().join("echo.wasm")).unwrap();
+        fs::copy(plugin("echo"), place.path().join("echo.wasm")).unwrap();
         let entry = format!("-w echo --plugin echo.wasm --time-limit 1 --no-report {flags}");
         fs::write(place.path().join("host.toml"), format!("tests = [{entry:?}]")).unwrap();
         Project(place)
@@ -63,7 +63,8 @@ fn an_unrelated_flag_keeps_the_seeds_and_the_targets() {
     assert!(project.run("test --junit junit.xml", 0).contains("seeds 4 to 6"));
     assert!(project.run("test --json", 254).contains("pass --seed N"));
     project.run("test --json --seed 5", 0);
-    Project::with("--target slowest-ms=0").run("test --target msgs-per-op=100", 1);
+    let chatty = Project::with("-w broadcast --plugin broadcast --rate 50 --target msgs-per-op=0.001");
+    chatty.run("test --target slowest-ms=1000", 1);
 }
 
 #[test]
@@ -96,7 +97,7 @@ fn an_entry_that_cannot_be_applied_is_refused() {
     assert!(Project::with("3c").run("test", 254).contains("cannot name a challenge"));
     assert!(Project::with("--nodes 5").run("test", 254).contains("--node-count 5"));
     let project = Project::with("");
-    fs::copy(plugins().join("g-set.wasm"), project.0.path().join("other.wasm")).unwrap();
+    fs::copy(plugin("g-set"), project.0.path().join("other.wasm")).unwrap();
     let mut dev = Process::start(&mut project.command(".", "dev other.wasm"));
     let is_result = |line: &String| line.contains("a test names") || line.contains("pass");
     assert!(std::iter::repeat_with(|| dev.hear()).find(is_result).unwrap().contains("echo.wasm"));

@@ -22,7 +22,8 @@ impl Place {
         Place(dir)
     }
 
-    /// Runs `host`, checks its status and some phrases, and returns both of its streams.
+    /// Runs `host`, checks its status and some phrases, and returns both of its streams. Most sessions are too short
+    /// to prove anything, so the status 0 also stands for the 2 of an unproven run.
     #[track_caller]
     fn run(&self, words: &str, input: &str, status: i32, phrases: &[&str]) -> String {
         let file = self.0.path().join("input");
@@ -31,6 +32,7 @@ impl Place {
         host.args(words.split_whitespace()).env("GLOMERS_PLUGINS", plugins()).current_dir(&self.0);
         let output = host.stdin(File::open(file).unwrap()).output().unwrap();
         let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        let status = if status == 0 && text.contains(": unproven\n") { 2 } else { status };
         assert_eq!(output.status.code(), Some(status), "{words}\n{text}");
         assert!(!text.contains("differs from") && !text.contains("had no effect"), "{words}\n{text}");
         for phrase in phrases {
@@ -116,9 +118,9 @@ fn a_value_that_only_one_node_has_is_a_violation_whichever_node_is_read_last() {
 #[test]
 fn unusual_requests_give_no_false_violation() {
     let place = Place::new();
-    place.shell(COUNTER, "kill n1; call n1 add delta=1", 0, &["no reply", "unproven"]);
-    place.shell("-w broadcast --plugin A.wasm", "call n1 broadcast message=text", 0, &["unproven"]);
-    place.shell("-w lin-kv --plugin lin-kv", "wait 3s; call n1 cas key=1 from=2 to=3", 0, &["unproven"]);
+    place.shell(COUNTER, "kill n1; call n1 add delta=1", 2, &["no reply", "unproven"]);
+    place.shell("-w broadcast --plugin A.wasm", "call n1 broadcast message=text", 2, &["unproven"]);
+    place.shell("-w lin-kv --plugin lin-kv", "wait 3s; call n1 cas key=1 from=2 to=3", 2, &["unproven"]);
     place.shell("-w g-counter --plugin echo", "call n1 add delta=1", 1, &["INVALID"]);
     place.shell(
         "-w broadcast --plugin A.wasm",
@@ -135,8 +137,8 @@ fn unusual_requests_give_no_false_violation() {
 fn a_check_of_the_stored_history_agrees_with_the_shell() {
     let place = Place::new();
     for (flags, input, status, verdict) in [
-        (COUNTER, "kill n1; call n1 add delta=1", 0, "unproven"),
-        ("-w broadcast --plugin A.wasm", "", 0, "unproven"),
+        (COUNTER, "kill n1; call n1 add delta=1", 2, "unproven"),
+        ("-w broadcast --plugin A.wasm", "", 2, "unproven"),
         (COUNTER, "call n1 add delta=1 extra=2; call n1 add delta=1", 2, "may explain that"),
         ("-w g-counter --plugin echo", "call n1 add delta=1", 1, "INVALID"),
     ] {

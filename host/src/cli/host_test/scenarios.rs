@@ -153,7 +153,8 @@ fn replay_one(typed: &Arguments, ready: &Ready, is_only: bool) -> Result<(Verdic
 
 /// Prints that a scenario has its expected result.
 fn print_pass(expected: &str, path: &Path, outcome: &Outcome, with_details: bool) -> Result<()> {
-    let undone = outcome.results.is_merely_undone() && expected == "valid";
+    let is_unchecked = outcome.results.warnings.iter().any(|warning| warning.says_that_nothing_was_judged());
+    let undone = (outcome.results.is_merely_undone() || is_unchecked) && expected == "valid";
     let undone = undone.then(|| format!("; the run proves little: {}", outcome.results.reason()));
     let refused = outcome.results.warnings.iter().filter(|warning| warning.kind == Anomaly::SwapRefused);
     let refused: Vec<_> = refused.map(|warning| &*warning.text).collect();

@@ -90,7 +90,7 @@ const WRITING: &[Case] = &[
     case("dev ids.wat -w unique-ids", 0, &["pass -w unique-ids", "all pass"]).until(CTRL_C),
     case("dev same.wat -w unique-ids", 0, &["timeline:", "Duplicate ID", "next: host debug", "FAIL", "0 of 1 pass"]).until(CTRL_C),
     case("dev missing", 1, &["cannot find missing"]),
-    case("shell -w g-set --plugin g-set --seed 1", 0, &["type `help`"]).until(CTRL_D).with_own_layout(),
+    case("shell -w g-set --plugin g-set --seed 1", 2, &["type `help`"]).until(CTRL_D).with_own_layout(),
     case("shell --plugin missing", 1, &["missing"]),
     case("converse init.txt --plugin echo", 0, &["passed"]),
     case("converse wrong.txt --plugin echo", 1, &["wrong.txt", "init_ok"]),

@@ -20,16 +20,11 @@ fn a_mistyped_name_gets_a_suggestion() {
 }
 
 #[test]
-fn a_flag_that_is_probably_misunderstood_keeps_its_meaning_and_gets_a_warning() {
+fn a_flag_that_is_probably_misunderstood_is_refused() {
     let (_dir, mut terminal) = open();
     let mut test = |flags: &str| terminal.run(&format!("host test -w echo --plugin echo --seed 1 {flags}"));
-    test("--nodes 5").assert_status(0).assert_shows(&["on 1 node", "`--node-count 5`"]);
-    test("-n 3").assert_shows(&["on 1 node", "`--node-count 3`"]);
-    test("--nemesis kill,slow --nemesis=slow").assert_shows(&[
-        "has no kill;",
-        "`--nemesis kill,slow`",
-        "--nemesis slow ",
-    ]);
+    test("--nodes 5").assert_status(254).assert_shows(&["`--node-count 5`"]);
+    test("-n 3").assert_status(254).assert_shows(&["`--node-count 3`"]);
     for flags in ["--nodes 4,5", "--nodes a", "--nemesis slow --nemesis loss,slow"] {
         assert!(!test(flags).assert_status(0).all.contains("host: "), "{flags}");
     }

@@ -63,7 +63,11 @@ fn a_named_process_never_shares_a_number() {
     let by = |ops: &str, process: &str| ops.replace(":process 0", &format!(":process {process}"));
     let flags = "list-append --consistency-models strong-session-serializable";
     for (writer, reader) in [("0", ":reader"), (":writer", "0"), ("1", "\"client-1\""), (":a1", ":b1")] {
-        assert_eq!(status(flags, &(by(&write, writer) + &by(&read, reader))), 0, "{writer} {reader}");
+        assert_eq!(
+            status(flags, &(by(&write, writer) + &by(&read, reader))),
+            2,
+            "unproven, as every read is empty: {writer} {reader}"
+        );
     }
     assert_eq!(status(flags, &(by(&write, "3") + &by(&read, "\"3\""))), 1);
     let (_, stdout) = judged(&["-", "-w", "list-append"], &(write + &by(&read, ":reader")));

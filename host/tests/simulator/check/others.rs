@@ -100,6 +100,9 @@ fn every_checker_refuses_what_breaks_its_promise() {
             "element 1 (acknowledged",
         ),
     ] {
+        let writes = ["[[:w 1 1]]", "[[:w 2 1]]"].map(|steps| ("write", steps, steps));
+        let history =
+            |ops: &[_]| history(&[if words == "long-fork" { &writes[..] } else { &[] }, ops].concat());
         let (status, stdout) = judged(&["-", "-w", words], &history(&[common, wrong]));
         assert!(status == 1 && stdout.contains(finding), "{stdout}");
         let (status, stdout) = judged(&["-", "-w", words], &history(&[common, right]));
@@ -137,16 +140,16 @@ fn what_is_promised_can_be_told() {
         ("bank", &overdrawn, &["--negative-balances", "--total-amount", "11"], 1, 1),
         ("set-full", &flickering, &["--linearizable"], 0, 1),
         ("register", &begun, &["--initial", "0"], 1, 0),
-        ("rw-register", &blind, &["--linearizable-keys"], 0, 1),
-        ("rw-register", &blind, &["--sequential-keys"], 0, 1),
-        ("rw-register", &blind, &["--wfr-keys"], 0, 0),
+        ("rw-register --consistency-models serializable", &blind, &["--linearizable-keys"], 0, 1),
+        ("rw-register --consistency-models serializable", &blind, &["--sequential-keys"], 0, 1),
+        ("rw-register --consistency-models serializable", &blind, &["--wfr-keys"], 0, 0),
         ("rw-register", &circular, &["--anomalies", "G1c,G1a"], 1, 0),
         ("rw-register", &circular, &["--anomalies", "G1c-realtime"], 1, 1),
         ("mutex", &keyed, &["--independent"], 2, 0),
     ] {
-        let words = ["-", "-w", checker];
+        let words = Vec::from_iter(["-", "-w"].into_iter().chain(checker.split(' ')));
         assert_eq!(judged(&words, input).0, without, "{checker}");
-        assert_eq!(judged(&[&words, flags].concat(), input).0, with, "{checker} {flags:?}");
+        assert_eq!(judged(&[&words[..], flags].concat(), input).0, with, "{checker} {flags:?}");
     }
 }
 
