@@ -84,7 +84,9 @@ fn contend(cluster: &Cluster, from: u64, has_rhythm: bool, action: impl FnOnce()
 fn forty_good_upgrades_pass_under_contention() {
     tools::with_nats(|program| {
         let wasm = component("lin-kv");
-        let cluster = Cluster::start(Servers::start(program, 1), &wasm, &["--set", "deadline-ms=4400"]);
+        let data = tempfile::tempdir().unwrap();
+        let flags = ["--set", "deadline-ms=4400", "--data", data.path().to_str().unwrap()];
+        let cluster = Cluster::start(Servers::start(program, 1), &wasm, &flags);
         for node in NODES {
             eventually("a write", || cluster.servers.call(node, r#"{"type":"write","key":1,"value":0}"#).1);
         }
