@@ -26,7 +26,7 @@ fn a_component_asks_the_same_as_the_workload_that_is_compiled_in() {
     }
 }
 
-/// Each history in a file with its verdict and the operations where something is wrong.
+/// Each history in a file with the verdict of its original checker, and the operations where that finds something wrong.
 fn judged(workload: &str, file: &str) -> Vec<(String, Value, Vec<Value>)> {
     let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/vectors").join(file);
     let output = Command::new(host_executable())
@@ -39,8 +39,9 @@ fn judged(workload: &str, file: &str) -> Vec<(String, Value, Vec<Value>)> {
     let of_line = |line: &str| {
         let judged: Value = serde_json::from_str(line).expect("it writes JSON");
         let violations = judged["violations"].as_array().expect("a list");
-        let ops = violations.iter().map(|violation| violation["op-index"].clone()).collect();
-        (judged["id"].to_string(), judged["valid?"].clone(), ops)
+        let original = violations.iter().filter(|violation| violation["strict"] != true);
+        let ops = original.map(|violation| violation["op-index"].clone()).collect();
+        (judged["id"].to_string(), judged["result"]["valid?"].clone(), ops)
     };
     lines.lines().map(of_line).collect()
 }

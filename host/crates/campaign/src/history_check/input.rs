@@ -221,6 +221,9 @@ impl<'o> Input<'o> {
         if let Some(stored) = self.stored_results(judge) {
             stored.apply(&mut checked);
         }
+        if checked.valid == Valid::False {
+            checked.warnings.retain(|warning| !warning.says_that_nothing_was_judged());
+        }
         doubts::require_evidence(&mut checked, &recorded.history, judge);
         checked
     }
