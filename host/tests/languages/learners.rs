@@ -41,7 +41,7 @@ const BROADCAST: &str = "const values = new Set(), acknowledged = new Set(); let
 
 #[test]
 #[ignore = "suite: js-programs"]
-fn a_transaction_that_misses_its_own_write_gets_a_warning() {
+fn a_transaction_that_misses_its_own_write_fails() {
     with_language("js", |_| {
         let source = "const registers = new Map();
             on('txn', ({ txn }) => {
@@ -50,7 +50,7 @@ fn a_transaction_that_misses_its_own_write_gets_a_warning() {
               target.forEach((value, key) => registers.set(key, value));
               return { txn };
             });";
-        assert!(grade("6a", &source.replace("TARGET", "new Map()"), 0).contains("passes, but"));
+        assert!(grade("6a", &source.replace("TARGET", "new Map()"), 1).contains("own"));
         assert!(!grade("6a", &source.replace("TARGET", "registers"), 0).contains("passes, but"));
     });
 }

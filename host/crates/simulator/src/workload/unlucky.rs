@@ -36,7 +36,7 @@ pub fn unlucky_operations(
         {
             let op = history.op(end.index).filter(|op| op.exception.is_none())?;
             // With many values, any number of comparisons can fail. The checker verifies those errors.
-            tries += usize::from(!(op.f == "cas" && is_served(&op)));
+            tries += usize::from(op.f != "cas");
             let is_explained = match error_code(&op) {
                 _ if tries >= MIN_TRIES => false,
                 Some(E::NOT_SUPPORTED | E::MALFORMED_REQUEST) => false,

@@ -287,10 +287,13 @@ impl Anomalies {
         let warning = |kind: Anomaly| {
             let (first, others) = self.found.get(&kind)?.split_first()?;
             let finding = first.finding(kind, history);
-            let text = format!("{}; the requested consistency models do not check for this", finding.text);
-            // The warning is strict only at repeatable read and above. Under weaker models, two reads of a key may
-            // legitimately differ.
-            let is_strict = forbidden.contains(Anomaly::G2Item);
+            // Below repeatable read, two reads of a key may legitimately differ.
+            let is_strict = kind == Anomaly::FutureRead || forbidden.contains(Anomaly::G2Item);
+            let text = format!(
+                "{}{}",
+                finding.text,
+                if is_strict { "" } else { "; the requested consistency models allow this" }
+            );
             Some(Finding { text, others: others.len(), is_strict, ..finding })
         };
         permitted.filter_map(warning).collect()

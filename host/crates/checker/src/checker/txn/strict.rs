@@ -1,11 +1,14 @@
 //! Selects the checks that go beyond Elle's, and reports the models that remain only partly checked. All results are
-//! warnings, so the verdict matches Elle's unless the caller asks for a strict verdict.
+//! warnings, so the result keeps Elle's verdict.
+
+use rustc_hash::FxHashMap;
 
 use super::causality::{self, OverBudget, Sessions};
-use super::transaction::{Shape, Transactions};
+use super::transaction::{Action, Shape, Transactions};
 use super::{Anomalies, Options, visibility};
 use crate::checker::Anomaly;
 use crate::checker::checked::partial_check;
+use crate::checker::cycles::evidence::named;
 use crate::checker::cycles::model::Model;
 use crate::checker::verdict::Finding;
 use crate::history::History;
@@ -74,6 +77,36 @@ pub(super) fn warnings(transactions: &Transactions, options: &Options) -> Vec<Fi
         .then(|| visibility::fractured_read(transactions, options.demands(Model::ReadAtomic)));
     let finding = fractured.flatten().or_else(|| check_causality(transactions, options));
     finding.into_iter().chain(coverage(options, options.causality().is_some(), &[])).collect()
+}
+
+/// Replaces the warning about an `internal` anomaly that the models allow, if a transaction's read lacks that
+/// transaction's own write. A concurrent transaction can overwrite a value, but cannot remove it.
+pub(super) fn require_own_writes(transactions: &Transactions, warnings: &mut [Finding]) -> Option<()> {
+    let warning =
+        warnings.iter_mut().find(|warning| warning.kind == Anomaly::Internal && !warning.is_strict)?;
+    *warning = transactions.committed().find_map(|(_, transaction)| {
+        let mut written = FxHashMap::default();
+        let read = transactions.micro_ops(transaction).iter().find(|step| match step.action {
+            Action::Write(version) => {
+                written.insert(step.key, version);
+                false
+            }
+            Action::Read(seen) => {
+                written.get(&step.key).is_some_and(|own| match transactions.elements(seen) {
+                    seen if transactions.shape == Shape::Register => {
+                        seen.is_empty() && !transactions.value(*own).is_null()
+                    }
+                    seen => !seen.contains(own),
+                })
+            }
+        })?;
+        let op = &transactions.history.ops()[transaction.op];
+        let (reader, read) =
+            (named(transactions.history, transaction.op), transactions.micro_op_value(*read));
+        let text = format!("{reader} read {}, which lacks its own earlier write", read.told());
+        Some(Finding::at(Anomaly::Internal, op, text).strictly())
+    })?;
+    Some(())
 }
 
 /// The warnings for a history with predicate reads, which gets only Elle's checks.

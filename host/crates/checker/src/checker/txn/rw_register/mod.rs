@@ -62,6 +62,7 @@ pub fn check_as_elle(history: &History, options: &Options) -> TxnResult {
     if result.valid != Valid::False {
         result.warnings.extend(strict::warnings(&transactions, options));
     }
+    strict::require_own_writes(&transactions, &mut result.warnings);
     result.warnings.extend(altered);
     result.warnings.extend(phenomena::blindness(&transactions));
     result

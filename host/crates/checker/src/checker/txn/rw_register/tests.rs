@@ -279,8 +279,12 @@ fn a_read_of_null_binds_the_rest_of_its_transaction() {
 
 #[test]
 fn an_internal_anomaly_that_the_model_ignores_is_a_warning() {
-    let lines: &[Line] = &[(0, 1, 0, "ok", "w 1 1"), (2, 3, 1, "ok", "r 1 1; w 2 9; r 2 null")];
-    for (model, is_strict) in [("read-committed", false), ("repeatable-read", true)] {
+    for (steps, model, is_strict) in [
+        ("w 1 9; r 1 1", "read-committed", false),
+        ("r 1 1; w 2 9; r 2 null", "read-committed", true),
+        ("r 1 1; w 2 9; r 2 null", "repeatable-read", true),
+    ] {
+        let lines: &[Line] = &[(0, 1, 0, "ok", "w 1 1"), (2, 3, 1, "ok", steps)];
         let result = Register.judge(lines, model);
         let warnings: Vec<_> =
             result.warnings.iter().map(|warning| (warning.kind, warning.is_strict)).collect();
