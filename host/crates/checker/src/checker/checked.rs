@@ -178,7 +178,8 @@ impl Checked {
     /// becomes a violation.
     pub fn withdraw(&mut self, doubt: impl Fn(&Finding) -> Option<String>) {
         for warning in &mut self.warnings {
-            warning.is_strict = warning.is_strict && doubt(warning).is_none();
+            warning.is_strict =
+                warning.is_strict && (warning.kind == Anomaly::NothingJudged || doubt(warning).is_none());
         }
         for finding in std::mem::take(&mut self.violations) {
             let Some(why) = doubt(&finding) else {

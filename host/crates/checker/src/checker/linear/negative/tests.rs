@@ -119,5 +119,5 @@ fn an_exhausted_budget_is_no_violation() {
     assert!(violation.is_strict && violation.text.ends_with("but key 0 could only be 1"), "{violation:?}");
     let budget = Budget { configurations: 0, ..Budget::default() };
     let [warning] = &check_negative_replies(&history, &budget)[..] else { panic!() };
-    assert!(!warning.is_strict && warning.text.contains("stopped"), "{warning:?}");
+    assert!(warning.says_that_nothing_was_judged() && warning.text.contains("stopped"), "{warning:?}");
 }
