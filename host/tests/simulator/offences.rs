@@ -4,7 +4,7 @@
 use glomers_test_support::runs::{Finished, test, test_with};
 use glomers_test_support::tools;
 
-use super::native::{script};
+use super::native::{INIT_OK, script};
 
 /// How every warning of what Maelstrom would do ends.
 const MUTED: &str = "Maelstrom would stop reading this node's output";
