@@ -97,8 +97,7 @@ impl Attempt {
         let test = spec.test(hunted.test.workload.clone(), seed)?;
         // Assume that the nodes expose their state. The hunt's own trial checks that later, if the workload
         // needs the state.
-        let mut declaration = Declaration::default();
-        declaration.has_state = true;
+        let declaration = Declaration { has_state: true, ..Declaration::default() };
         let trial = spec.trial_with_declaration(test, hunted.subject.clone(), Some(declaration))?;
         let test = deadline.bound(Test { max_events: MAX_EVENTS, ..trial.test_of(seed) });
         let outcome = trial.run_as(&test, &mut |_| {});

@@ -38,7 +38,7 @@ fn crash(rig: &mut Rig) -> Option<String> {
         SwapEvent::RolledBack { trap, .. } | SwapEvent::Degraded { trap, .. } => Some(trap),
         _ => None,
     });
-    let trap = reported.as_ref().or(rig.node.first_crash().map(|trap| trap))?;
+    let trap = reported.as_ref().or(rig.node.first_crash())?;
     Some(format!("{} {:?}", trap.reason, trap.frames))
 }
 

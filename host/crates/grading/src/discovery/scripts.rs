@@ -166,7 +166,7 @@ fn imports<'s>(source: &Source, lines: impl Iterator<Item = &'s str>, all: &[&So
         false => {
             let relative =
                 lines.flat_map(|line| line.split(['\'', '"'])).filter(|text| text.starts_with('.'));
-            relative.map(|text| path_clean::clean(&source.directory().join(text))).collect()
+            relative.map(|text| path_clean::clean(source.directory().join(text))).collect()
         }
     };
     let is_imported = |other: &Source| {
