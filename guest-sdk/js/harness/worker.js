@@ -6,7 +6,7 @@ import { clock } from './clock.js';
 import './promises.js';
 import { milliseconds } from '../arguments.js';
 import { connect } from '../contract.js';
-import { warnOfFrozenValues } from '../frozen.js';
+import { checkFrozenValues } from '../frozen.js';
 import { snapshot, startFresh } from '../migrate.js';
 import { migration, state } from '../node.js';
 import { REQUEST_TIMEOUT_MS, deliver, imports, output, settings, takeAlarm } from './host.js';
@@ -50,7 +50,7 @@ async function advance(timeMs, isDone = () => false) {
 /** @type {(context: { nodeId: string, nodeIds: string[], settings: string[][] }) => void} Starts the loaded plugin. */
 export function begin(context) {
   connect(imports);
-  warnOfFrozenValues();
+  checkFrozenValues();
   startFresh(context);
 }
 
