@@ -26,8 +26,8 @@ fn assert_ran_with(row: &Value, arguments: &[&str]) {
 fn each_program_and_command_in_a_list_runs() {
     for fixtures in Fixtures::with("server/host.toml") {
         let [path, table, command] = grade(&fixtures, "1", 1);
-        assert_ran_with(&path, &["--program ../programs/threads.wasm"]);
-        assert_ran_with(&table, &["--program ../programs/threads.wasm", "--env LOG=off", "-- label"]);
+        assert_ran_with(&path, &["--program", "programs/threads.wasm"]);
+        assert_ran_with(&table, &["--program", "programs/threads.wasm", "--env LOG=off", "-- label"]);
         assert_ran_with(&command, &["--bin", "echo command"]);
         assert!(fixtures.read("server/steps").starts_with("build\ncommand\n"));
     }
@@ -37,9 +37,9 @@ fn each_program_and_command_in_a_list_runs() {
 fn the_pin_of_a_part_overrides_that_of_its_challenge() {
     for fixtures in Fixtures::with("server/host.toml") {
         let [inherited] = grade(&fixtures, "3a", 0);
-        assert_ran_with(&inherited, &["--plugin ../plugins/flood.wasm"]);
+        assert_ran_with(&inherited, &["--plugin", "plugins/flood.wasm"]);
         let [overridden] = grade(&fixtures, "3b", 1);
-        assert_ran_with(&overridden, &["--plugin ../plugins/flood.wasm", "--set fanout=2"]);
+        assert_ran_with(&overridden, &["--plugin", "plugins/flood.wasm", "--set fanout=2"]);
         let [empty] = grade(&fixtures, "3c", 1);
         assert_eq!(empty["verdict"], "not-started");
     }

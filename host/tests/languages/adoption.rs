@@ -165,7 +165,7 @@ fn a_refusal_names_the_obstacle_and_changes_nothing() {
     for (files, reason) in [
         (&[("go.mod", "module glomers\n")][..], "rename it"),
         (&[("go.mod", "")], "no `module` line"),
-        (&[("go.mod", "module a\nreplace glomers => ./b\n"), ("b/b.go", "")], "not the SDK"),
+        (&[("go.mod", "module a\nreplace glomers => ./b\n"), ("b/b.go", "")], "or no copy"),
         (&[("glomers", ""), ("glomers-sdk/notes", "")], "rename one"),
         (&[("other.go", MAIN)], "each of main.go, other.go"),
     ] {

@@ -39,7 +39,7 @@ const ALWAYS: &str = "(i32.const 1)";
 const NEVER: &str = "(i32.const 0)";
 const ONCE: &str = "(i32.eq (global.get $requests) (i32.const 5))";
 
-const FLAGS: &str = "-w unique-ids --plugin node.wasm --node-count 1 --nemesis skew --swarm=none --strategies=none --liveness \
+const FLAGS: &str = "-w unique-ids --plugin node.wasm --node-count 1 --nemesis skew --swarm=none --strategies=restarts --liveness \
                      --rate 10 --time-limit 1 --latency 1 --no-report";
 
 struct Node(tempfile::TempDir);

@@ -152,12 +152,13 @@ pub(super) fn run(
         }
         print_line(&format!("\n{} of {} failed", failures.len(), findings::counted(coverage.runs, "seed")))?;
     }
+    let doubt = coverage.doubt.as_ref().filter(|_| verdict == Verdict::Unproven || is_inconclusive);
     let valid = match verdict {
+        _ if doubt.is_some() => Valid::True,
         Verdict::Unknown => Valid::Unknown,
         _ => Valid::from(verdict <= Verdict::Unproven),
     };
     arguments.hint_at_workload(verdict);
-    let doubt = coverage.doubt.as_ref().filter(|_| verdict == Verdict::Unproven);
     print_line(&last_words(valid, doubt.map(|(_, doubt)| &**doubt)))?;
     Ok(status::of_verdict(verdict))
 }

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Result, bail};
 use glomers_campaign::subject::plugin::is_bare_name;
+use glomers_protocol::HOST;
 use glomers_toolchains::program::is_program;
 use glomers_toolchains::{
     existing_component, from_here, is_project, is_superseded, plugins_at, plugins_named, source_of,
@@ -13,6 +14,7 @@ use super::missing::{ambiguous, missing_path, not_built, unknown_name};
 use super::order::{Kind, Place, is_node, places};
 use crate::cli::bundled::{self, is_source as is_bundled};
 use crate::cli::program;
+use crate::cli::terminal::note_once;
 
 /// The result of a search for a plugin.
 pub(in crate::cli) enum Location {
@@ -144,6 +146,11 @@ fn locate_path(plugin: &str) -> Result<Location> {
             // Only a node may not know the user's directory. If that has `plugins`, a missing file in it is an error.
             if !is_node() || path.starts_with("plugins") && tried[0].parent().is_some_and(Path::is_dir) {
                 break;
+            } else if candidate.is_file() {
+                let file = candidate.display();
+                note_once(format!(
+                    "there is no {plugin} here, so using {file}, which is above the {HOST} executable"
+                ));
             }
         } else if is_project(&candidate) {
             return Ok(Location::Directory(candidate));

@@ -17,6 +17,7 @@ fn broken_plugin() -> Project {
         ("src/lib.rs", "pub const X: u32 = true;"),
         ("guest-sdk/Cargo.toml", "[package]\nname = 'guest-sdk'\nedition = '2024'"),
         ("guest-sdk/src/lib.rs", ""),
+        ("guest-sdk/checksums.txt", ""),
     ])
 }
 

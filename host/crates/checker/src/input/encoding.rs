@@ -7,6 +7,8 @@ use encoding_rs_io::DecodeReaderBytesBuilder;
 
 /// Decodes UTF-16 that has a byte-order mark, drops any such mark, and turns CR LF and CR into LF. Other input is not validated.
 pub fn decoded(input: impl Read) -> impl Read {
+    // A terminal reports the end of its input only once, and `chain` remembers it.
+    let input = input.chain(io::empty());
     let input = DecodeReaderBytesBuilder::new().utf8_passthru(true).strip_bom(true).build(input);
     LineEnds { input, follows_cr: false }
 }

@@ -29,6 +29,7 @@ pub fn unlucky_operations(
         let served = ends.find(|(_, end)| history.op(end.index).is_some_and(|op| is_served(&op)));
         served.map(|(_, end)| end.time_ns)
     };
+    let has_served = first_served_ns(None).is_some();
     let excuse = |finding: &Finding| {
         let mut tries = 0;
         for (begin, end) in
@@ -40,7 +41,9 @@ pub fn unlucky_operations(
             let is_explained = match error_code(&op) {
                 _ if tries >= MIN_TRIES => false,
                 Some(E::NOT_SUPPORTED | E::MALFORMED_REQUEST) => false,
-                _ if is_served(&op) || is_disturbed(begin, end) => true,
+                _ if is_served(&op) => true,
+                // A fault does not excuse a cluster that has never served anything.
+                _ if is_disturbed(begin, end) && has_served => true,
                 // The cluster may still have been starting.
                 Some(code @ (E::TIMEOUT | E::TEMPORARILY_UNAVAILABLE)) => {
                     first_served_ns(history.node_of(end.process))

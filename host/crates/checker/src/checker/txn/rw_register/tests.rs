@@ -280,7 +280,7 @@ fn a_read_of_null_binds_the_rest_of_its_transaction() {
 #[test]
 fn an_internal_anomaly_that_the_model_ignores_is_a_warning() {
     for (steps, model, is_strict) in [
-        ("w 1 9; r 1 1", "read-committed", false),
+        ("r 1 1; r 1 null", "read-committed", false),
         ("r 1 1; w 2 9; r 2 null", "read-committed", true),
         ("r 1 1; w 2 9; r 2 null", "repeatable-read", true),
     ] {
