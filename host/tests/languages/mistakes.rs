@@ -53,10 +53,27 @@ fn a_store_must_return_the_writes_of_other_transactions() {
             ("txn-batch/correct", ""),
             ("txn-eager/forgets-each-transaction", "n0 never read a value written by another transaction"),
             ("txn-eager/keeps-a-store-for-each-client", "not shared between clients"),
-            ("txn-eager/reads-the-key-instead-of-its-value", "no client had written"),
             ("txn-batch/never-replaces-a-value", "only the first write"),
         ],
     );
+}
+
+#[test]
+#[ignore = "suite: js-programs"]
+fn a_value_that_no_client_wrote_fails_the_test() {
+    with_language("js", |_| {
+        for (workload, name) in [
+            (
+                "txn-rw-register --consistency-models read-uncommitted",
+                "txn-eager/reads-the-key-instead-of-its-value",
+            ),
+            ("broadcast", "broadcast-retry/returns-every-possible-value"),
+        ] {
+            let flags = "--node-count 1 --rate 200 --time-limit 2";
+            let results = run(&format!("test --no-report --seed 1 -w {workload} {flags}"), name);
+            assert!(results["violations"].to_string().contains("unwritten-read"), "{name}: {results}");
+        }
+    });
 }
 
 #[test]
@@ -75,7 +92,6 @@ fn every_node_must_answer_and_its_reads_must_follow_the_writes() {
         "-w broadcast --node-count 2 --rate 10 --time-limit 20",
         &[
             ("broadcast-retry/correct", ""),
-            ("broadcast-retry/returns-every-possible-value", "every read returned the same values"),
             (
                 "broadcast-retry/waits-for-a-lock-that-only-the-first-node-releases",
                 "n1 did not answer the final read",

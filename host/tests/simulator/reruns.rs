@@ -150,7 +150,10 @@ fn retired_flags_are_an_error_only_where_they_are_typed() {
         let said = host(&run, &format!("{command} -w echo {flag}"), b"");
         assert!(said.contains("no longer exists") && said.contains("remove it"), "{flag}: {said}");
     }
-    let flags = format!("-w echo --plugin observed --time-limit 1 --no-report {}", retired.join(" "));
+    let flags = format!(
+        "-w echo --plugin observed --nodes n0,n1,n2 --time-limit 1 --no-report {}",
+        retired.join(" ")
+    );
     fs::write(run.store.path().join("host.toml"), format!("tests = [{flags:?}]")).unwrap();
     let said = host(&run, "test", b"");
     assert!(said.contains(": valid"), "{said}");

@@ -64,7 +64,7 @@ impl Session {
             .collect();
         let output = host(self.path(), &words);
         let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
-        assert_eq!(output.status.code(), Some(status), "host {words:?}\n{text}");
+        assert!(has_status(&output, status), "host {words:?}: {}\n{text}", output.status);
         text
     }
 
@@ -96,4 +96,16 @@ fn a_c_program_runs_as_a_wasi_command() {
         assert!(zig.status().unwrap().success());
         session.expect(0, "test -w echo --time-limit 5 --check-determinism --program {}", &wasm);
     });
+}
+
+/// In place of an exit status: the run is valid, or unproven because faults have failed most of its operations.
+const NO_VIOLATION: i32 = -1;
+
+fn has_status(output: &std::process::Output, status: i32) -> bool {
+    let is_unproven = || String::from_utf8_lossy(&output.stdout).contains("unproven");
+    match (status, output.status.code()) {
+        (NO_VIOLATION, Some(0)) => true,
+        (NO_VIOLATION, Some(2)) => is_unproven(),
+        (status, code) => code == Some(status),
+    }
 }

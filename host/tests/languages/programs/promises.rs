@@ -70,9 +70,9 @@ fn stale_reads_pass_at_the_suggested_level_and_lost_writes_do_not() {
 fn liveness_is_required_as_the_cluster_shows_it_without_faults() {
     with_language("go", |_| {
         for (status, design, expected) in [
-            (0, "FOLLOWERS=refuse", "requests to n1, n2 are not served even without faults"),
+            (2, "FOLLOWERS=refuse", "requests to n1, n2 are not served even without faults"),
             (
-                0,
+                super::NO_VIOLATION,
                 "FOLLOWERS=refuse-writes --consistency-models durable-writes",
                 "writes to n1, n2 are not served",
             ),

@@ -41,9 +41,9 @@ fn each_fault_of_a_machine_breaks_only_the_server_that_ignores_it() {
             ("kill-process", "no-sync", 0, "connection refused"),
             ("reset", "syncs", 0, "connection reset by peer"),
             ("truncate", "syncs", 1, "Duplicate ID"),
-            ("truncate", "checks", 0, "the file is damaged"),
+            ("truncate", "checks", 2, "the file is damaged"),
             ("bit-flip", "syncs", 1, "Duplicate ID"),
-            ("bit-flip", "checks", 0, "the file is damaged"),
+            ("bit-flip", "checks", super::NO_VIOLATION, "the file is damaged"),
         ] {
             let session = Session::new();
             let flags =
@@ -114,14 +114,18 @@ fn hashicorp_raft_passes_a_hunt_on_its_own_time_scale() {
     with_debian_sources("github.com/hashicorp/raft", |_, host| {
         let example = root().join("plugins/third-party/servers/hashicorp-raft/host.toml");
         host(
-            0,
+            super::NO_VIOLATION,
             "test --seed 1 --time-limit 10 --nemesis kill,partition --nemesis-interval 3 --check-determinism",
             &example,
         );
         let without_code = root().join("plugins/third-party/servers/no-client-code/host.toml");
-        host(0, "test --seed 1 --time-limit 10 --nemesis kill,partition --nemesis-interval 3", &without_code);
+        host(
+            super::NO_VIOLATION,
+            "test --seed 1 --time-limit 10 --nemesis kill,partition --nemesis-interval 3",
+            &without_code,
+        );
         // The library has a liveness bug, which is in plugins/third-party/diagnoses.md.
-        let text = host(0, "hunt --runs 3 --for 1h --seed 100 --liveness=off", &example);
+        let text = host(super::NO_VIOLATION, "hunt --runs 3 --for 1h --seed 100 --liveness=off", &example);
         assert!(text.contains("--failover-time") && text.contains("kill-process"), "{text}");
     });
 }

@@ -33,7 +33,7 @@ pub(super) fn with_debian_sources(
             let output =
                 output_within(command.args(words.split(' ')).arg("--program").arg(program), PATIENCE);
             let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
-            assert_eq!(output.status.code(), Some(status), "host {words}\n{text}");
+            assert!(super::has_status(&output, status), "host {words}: {}\n{text}", output.status);
             text
         });
     });
@@ -49,7 +49,7 @@ fn the_register_is_valid_and_repeatable_on_each_transport_and_a_hunt_finds_its_b
             "test --check-determinism --liveness --time-limit 20 --rate 20 --values 2 --nemesis {faults} --nemesis-interval 3"
         );
         for transport in ["http", "rpc", "tcp", "udp"] {
-            on_register(&session, 0, &test, &format!("-transport {transport}"));
+            on_register(&session, super::NO_VIOLATION, &test, &format!("-transport {transport}"));
         }
         on_register(&session, 0, "hunt --runs 20 --for 1h", "-transport tcp");
         for bug in ["late-reply", "no-sync"] {

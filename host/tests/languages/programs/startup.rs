@@ -98,7 +98,7 @@ fn a_hunt_searches_only_if_the_server_serves_without_faults() {
             assert_contains(&session.latest("node-logs/n0.log"), &["starting"]);
         }
         let slow = "--env MISTAKE=slow --env CLIENT=eager --time-limit 30";
-        assert_contains(&run(&Session::new(), 0, hunt, slow), &["no violations found"]);
+        assert_contains(&run(&Session::new(), 2, hunt, slow), &["no violations found"]);
         let text = run(&Session::new(), 1, &format!("{hunt} --first"), "--env MISTAKE=repeats");
         assert_contains(&text, &["Duplicate ID"]);
     });
