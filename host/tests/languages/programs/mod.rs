@@ -63,7 +63,7 @@ impl Session {
             .map(|word| if word == "{}" { program.to_str().unwrap() } else { word })
             .collect();
         let output = host(self.path(), &words);
-        let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+        let text = String::from_utf8_lossy(&[&output.stdout[..], &output.stderr].concat()).into_owned();
         assert!(has_status(&output, status), "host {words:?}: {}\n{text}", output.status);
         text
     }

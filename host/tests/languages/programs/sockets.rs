@@ -32,7 +32,7 @@ pub(super) fn with_debian_sources(
             command.current_dir(session.path()).env("GO111MODULE", "off").env("GOPATH", &sources);
             let output =
                 output_within(command.args(words.split(' ')).arg("--program").arg(program), PATIENCE);
-            let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+            let text = String::from_utf8_lossy(&[&output.stdout[..], &output.stderr].concat()).into_owned();
             assert!(super::has_status(&output, status), "host {words}: {}\n{text}", output.status);
             text
         });
