@@ -91,7 +91,7 @@ const WRITING: &[Case] = &[
     case("dev same.wat -w unique-ids", 0, &["timeline:", "Duplicate ID", "next: host debug", "FAIL", "0 of 1 pass"]).until(CTRL_C),
     case("dev missing", 1, &["cannot find missing"]),
     case("shell -w g-set --plugin g-set --seed 1", 2, &["type `help`"]).until(CTRL_D).with_own_layout(),
-    case("shell -w g-set --plugin g-set --seed 1 <<<'call n1 add element=1'", 0, &["looks good"]).with_own_layout(),
+    case("shell -w g-set --plugin g-set --seed 1 <add.txt", 0, &["looks good"]).with_own_layout(),
     case("shell --plugin missing", 1, &["missing"]),
     case("converse init.txt --plugin echo", 0, &["passed"]),
     case("converse wrong.txt --plugin echo", 1, &["wrong.txt", "init_ok"]),
@@ -165,6 +165,7 @@ fn check_all(cases: &[Case], prepare: impl FnOnce(&mut Terminal)) {
         ("ids.wat", module.as_str()),
         ("same.wat", &module.replace("(call $random)", "(i64.const 0)")),
         ("typo.wat", &module.replace("i64.add", "i64.ad")),
+        ("add.txt", "call n1 add element=1\n".into()),
         ("init.txt", init),
         ("wrong.txt", &init.replace("init_ok", "ready")),
     ] {
