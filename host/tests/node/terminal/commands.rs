@@ -165,7 +165,7 @@ fn check_all(cases: &[Case], prepare: impl FnOnce(&mut Terminal)) {
         ("ids.wat", module.as_str()),
         ("same.wat", &module.replace("(call $random)", "(i64.const 0)")),
         ("typo.wat", &module.replace("i64.add", "i64.ad")),
-        ("add.txt", "call n1 add element=1\n".into()),
+        ("add.txt", "call n1 add element=1\n"),
         ("init.txt", init),
         ("wrong.txt", &init.replace("init_ok", "ready")),
     ] {
