@@ -51,7 +51,7 @@ pub struct Header {
     /// The version of the schedule file format.
     #[serde(default = "version")]
     pub version: u32,
-    /// The version of the host that wrote the file. [`write`] sets it.
+    /// The version of the host that wrote the file. [`write()`] sets it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub release: Option<String>,
     /// A description of the scenario, for human readers.
