@@ -88,6 +88,9 @@ pub struct Results {
     pub unjudged: Vec<Finding>,
     /// Suspicious findings that do not make the run invalid.
     pub warnings: Vec<Finding>,
+    /// Whether service calls were made to fail, so that a correct node may reply with error 13.
+    #[serde(skip)]
+    has_failed_calls: bool,
 }
 
 /// Quantiles of the latencies of operations that succeeded, in milliseconds, by operation.
@@ -105,10 +108,6 @@ pub struct Exceptions {
     /// Each kind of exception with how often it happened and an example.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub exceptions: Vec<Exception>,
-    /// Whether service calls were made to fail, so that a correct node may reply with error 13. It is here
-    /// because [`Results`] cannot gain a field compatibly.
-    #[serde(skip)]
-    has_failed_calls: bool,
     #[serde(rename = "valid?")]
     valid: bool,
 }
@@ -264,7 +263,7 @@ impl Results {
     /// Whether the run's only problem is that operations did not succeed, which faults can cause in a correct
     /// system. A missed availability requirement, a crashed handler and a malformed message are not excused.
     pub fn is_merely_undone(&self) -> bool {
-        let is_broken = self.errors.have_any(&[ErrorCode::CRASH]) && !self.exceptions.has_failed_calls
+        let is_broken = self.errors.have_any(&[ErrorCode::CRASH]) && !self.has_failed_calls
             || self.errors.have_any(&[ErrorCode::MALFORMED_REQUEST])
             || self.misunderstood_replies().next().is_some();
         let is_mere = |finding: &Finding| {
@@ -280,7 +279,7 @@ impl Results {
     /// workload at all.
     pub fn shows_some_sense(&self) -> bool {
         let passing = [ErrorCode::TIMEOUT, ErrorCode::TEMPORARILY_UNAVAILABLE];
-        self.stats.total.ok_count > 0 || self.errors.have_any(&passing) || self.exceptions.has_failed_calls
+        self.stats.total.ok_count > 0 || self.errors.have_any(&passing) || self.has_failed_calls
     }
 
     /// The warnings of a valid run, or the findings of a run whose only problem is unavailability.
@@ -347,7 +346,7 @@ impl Exceptions {
                 None => exceptions.push(Exception { count: 1, class: text.to_string(), example: op.index }),
             }
         }
-        Exceptions { exceptions, has_failed_calls: run.observed.failed_calls > 0, valid: true }
+        Exceptions { exceptions, valid: true }
     }
 
     /// One finding for each kind of exception, which quotes the first reply that caused it.

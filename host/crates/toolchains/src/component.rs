@@ -15,7 +15,7 @@ pub(super) const WORKLOAD_CONTRACT: &str = include_str!("../../../../wit/workloa
 const PACKAGE: &str = "glomers:node/";
 
 /// The name of the optional WIT interface `jobs`. A plugin uses it to delay a hot swap (a live code update)
-/// until running tasks finish. Older hosts lack this interface, so only plugins that need it import it.
+/// until running tasks finish. Only plugins that need it import it.
 pub(super) const JOBS: &str = "jobs";
 
 /// The name of the JavaScript and Python SDK function that requires the `jobs` interface.

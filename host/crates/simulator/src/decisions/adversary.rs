@@ -8,7 +8,6 @@ use rustc_hash::FxHashMap;
 
 use super::planner::{Fork, Observation, Planner, Step, Steps};
 use super::traffic::{Rarity, Shapes, Traffic};
-use crate::Test;
 use crate::nemesis::{Fault, FaultAction, Faults, Share, Targets, describe};
 use crate::network::Links;
 use crate::random::{Probability, Seed, Stream, log_uniform};
@@ -43,10 +42,6 @@ const TRIGGER_ONE_IN: u32 = 16;
 /// The traffic counts are halved after this many messages, so that they reflect recent traffic.
 const DECAY_MESSAGES: u32 = 64;
 
-/// The faults that the adversary skips outside a search, because injecting them would change the runs of
-/// released seeds.
-const SKIPPED: [Fault; 5] = [Fault::Wipe, Fault::Corrupt, Fault::Skew, Fault::KillServer, Fault::PauseServer];
-
 /// The adversary's settings. The default disables it.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Options {
@@ -75,7 +70,6 @@ pub(crate) struct Ambush {
 #[derive(Debug)]
 pub(super) struct Adversary {
     options: Options,
-    skipped: &'static [Fault],
     rng: Stream,
     /// The current extra latency of each link, and when it expires.
     links: FxHashMap<(u32, u32), LinkDelay>,
@@ -128,15 +122,9 @@ impl Range {
 }
 
 impl Adversary {
-    pub fn of(test: &Test) -> Adversary {
-        let skipped: &[Fault] = if test.is_search() { &[] } else { &SKIPPED };
-        Adversary { skipped, ..Adversary::new(test.adversary.clone(), test.options.nodes.len(), test.seed) }
-    }
-
     pub fn new(options: Options, nodes: usize, seed: Seed) -> Adversary {
         Adversary {
             options,
-            skipped: &SKIPPED,
             rng: seed.stream("adversary", 0),
             links: FxHashMap::default(),
             load: Load::Even,
@@ -206,7 +194,7 @@ impl Adversary {
             (_, 2) => self.rng.random_range(0..self.sent.len()),
             _ => dest.unwrap_or(src),
         };
-        let action = self.action(fault, victim)?;
+        let action = self.action(fault, victim);
         let cooldown_until_ns = self.cooldown_until_ns.entry(describe(fault).stop.family()).or_default();
         if *cooldown_until_ns > now_ns {
             return None;
@@ -233,9 +221,8 @@ impl Adversary {
         self.shapes.note(self.sent[src], src, shape) == Rarity::Rare
     }
 
-    /// Builds the action that starts `fault` on `victim` or, one time in three, on random nodes. Returns
-    /// `None` if the fault is skipped.
-    fn action(&mut self, fault: Fault, victim: usize) -> Option<FaultAction> {
+    /// Builds the action that starts `fault` on `victim` or, one time in three, on random nodes.
+    fn action(&mut self, fault: Fault, victim: usize) -> FaultAction {
         let (count, rng) = (self.sent.len(), &mut self.rng);
         let others = rng.random_ratio(1, 3).then(|| Targets::draw(count, rng));
         let targets = others.unwrap_or(Targets { share: Some(Share::One), nodes: vec![victim] });
@@ -250,7 +237,7 @@ impl Adversary {
             };
             (None, links)
         };
-        (!self.skipped.contains(&fault)).then(|| describe(fault).start(rng, |_| targets, cut))
+        describe(fault).start(rng, |_| targets, cut)
     }
 }
 

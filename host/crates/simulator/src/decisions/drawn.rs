@@ -118,7 +118,7 @@ impl Drawn {
             strike: None,
             nemesis,
             rounds,
-            adversary: Adversary::of(test),
+            adversary: Adversary::new(test.adversary.clone(), test.options.nodes.len(), test.seed),
             swaps: Swaps::of(test),
             streams: Streams::of(test.seed, nodes),
         }

@@ -392,17 +392,15 @@ fn rounds_continue_a_forked_run_and_end_its_faults() {
 }
 
 #[test]
-fn a_search_ambushes_with_every_fault_even_if_the_load_begins_at_once() {
+fn the_adversary_ambushes_with_every_fault_even_if_the_load_begins_at_once() {
     let mut test = Test { rate: 200.0, time_limit_ns: 20_000 * MS, ..test("unique-ids", 3) };
     (test.network, test.start_spread_ns) = Default::default();
     test.adversary.ambushes = Probability::percent(100);
     test.adversary.faults = "partition,wipe,corrupt,skew".parse().unwrap();
-    assert!(run(&test, answer_and_gossip).faults.is_empty(), "released seeds keep their runs");
-    test.strategies = crate::strategies::Strategies::all();
-    let searched = run(&test, answer_and_gossip);
-    assert_eq!(searched.load_began_ns, 0);
+    let ambushed = run(&test, answer_and_gossip);
+    assert_eq!(ambushed.load_began_ns, 0);
     for family in ["partition", "wipe", "corrupt", "skew"] {
-        assert!(searched.faults.iter().any(|fault| fault.family == family), "no {family}");
+        assert!(ambushed.faults.iter().any(|fault| fault.family == family), "no {family}");
     }
 }
 

@@ -212,12 +212,11 @@ impl World {
         }
     }
 
-    /// Starts the load's clock and the adversary's targeted faults. Outside a search, a load that begins at
-    /// time 0 gets no targeted faults, so that seeds from earlier releases keep their runs.
+    /// Starts the load's clock and the adversary's targeted faults.
     pub fn begin_load(&mut self, test: &Test) {
         (self.load_began_ns, self.network.is_calm) = (self.now_ns, false);
         self.varies_swaps = test.faults.successor().is_some();
-        self.is_ambushing = self.has_adversary && (self.now_ns > 0 || test.is_search());
+        self.is_ambushing = self.has_adversary;
     }
 
     /// Records a message in the journal without scheduling its delivery.
