@@ -102,7 +102,10 @@ fn parse(report: &str) -> Vec<Variable> {
 /// Whether the old instance has changed a value that neither `load` nor the start hook has brought back.
 fn is_reset(old: &Variable, new: &Variable) -> bool {
     let differs = |summary: &Option<String>| summary.as_ref().is_some_and(|summary| *summary != old.now);
+    // A variable that has moved into the declared state is an alias of it, and is not reset.
+    let has_alias = |summary: &Option<String>| summary.as_ref().is_some_and(|it| it.contains("@state"));
     (&old.name, &old.file) == (&new.name, &new.file)
+        && (has_alias(&old.started) || !has_alias(&new.restored))
         && differs(&old.started)
         && new.prepared == new.restored
         && differs(&new.restored)
@@ -147,6 +150,7 @@ mod tests {
             ("converted", ["0", "7"], ["0", "70", "70"], false),
             ("rebuilt by the start hook", ["0", "7"], ["0", "0", "7"], false),
             ("a reassigned alias", ["@state", ""], ["@state", "@state", "@state"], true),
+            ("moved into the state", ["", "[7]"], ["@state", "@state", "@state"], false),
             ("back at its initial value", ["1", "0"], ["0", "0", "1"], false),
         ] {
             let old =
