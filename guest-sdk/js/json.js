@@ -134,7 +134,8 @@ export function stringifyListing(state) {
 export function stringifyData(value, destination) {
   hasMetCollection = false;
   const text = stringify(value);
-  if (!hasMetCollection) return text;
+  // Nothing asks for the `toJSON` of a collection that another `toJSON` has returned.
+  if (!hasMetCollection && text.split('{}', 2).length === 1) return text;
   return stringify(value, (/** @type {string} */ key, /** @type {any} */ part) => {
     const isIterator = Object.prototype.isPrototypeOf.call(IteratorPrototype, part);
     const kind = isIterator ? 'an iterator' : part instanceof Map ? 'a Map' : part instanceof Set && 'a Set';

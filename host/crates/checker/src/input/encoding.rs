@@ -73,6 +73,7 @@ mod tests {
     #[test]
     fn damaged_text_is_refused() {
         let reason = |bytes: &[u8]| text_of(bytes).unwrap_err().to_string();
-        assert_eq!(reason(b"one\r\ncaf\xe9"), "line 2 is not UTF-8; save the file as UTF-8 or UTF-16");
+        assert_eq!(reason(b"one\r\ncaf\xe9"), "line 2 is not UTF-8; save the file as UTF-8");
+        assert_eq!(reason(b"a\0\n\0b\0"), "line 1 is not UTF-8; save the file as UTF-8");
     }
 }

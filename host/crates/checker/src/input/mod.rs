@@ -29,12 +29,14 @@ pub fn read_text(path: impl AsRef<Path>) -> io::Result<String> {
 pub fn text_of(input: impl Read) -> io::Result<String> {
     let mut bytes = Vec::new();
     decoded(input).read_to_end(&mut bytes)?;
-    String::from_utf8(bytes).map_err(|error| {
-        let valid = &error.as_bytes()[..error.utf8_error().valid_up_to()];
-        let line = 1 + valid.iter().filter(|byte| **byte == b'\n').count();
-        let reason = format!("line {line} is not UTF-8; save the file as UTF-8 or UTF-16");
-        io::Error::new(io::ErrorKind::InvalidData, reason)
-    })
+    let valid = bytes.utf8_chunks().next().map_or("", |chunk| chunk.valid());
+    // No text has a NUL, but UTF-16 without a byte-order mark has many.
+    let text = valid.split('\0').next().unwrap_or_default();
+    if text.len() == bytes.len() {
+        return String::from_utf8(bytes).map_err(io::Error::other);
+    }
+    let reason = format!("line {} is not UTF-8; save the file as UTF-8", 1 + text.matches('\n').count());
+    Err(io::Error::new(io::ErrorKind::InvalidData, reason))
 }
 
 /// Wraps a stream so that it is decompressed if it uses gzip, LZ4 or Zstandard. Other input passes through unchanged.

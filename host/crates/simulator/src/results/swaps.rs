@@ -2,6 +2,7 @@
 
 use glomers_checker::checker::Anomaly;
 use glomers_checker::checker::verdict::{Finding, seconds};
+use glomers_checker::history::{Op, Process};
 
 use super::nodes::involved;
 use crate::outcome::SwapWarning;
@@ -12,11 +13,15 @@ pub(super) fn none_succeeded(test: &Test, run: &Run) -> Option<Finding> {
     if test.variation.is_shell || run.aborted.is_some() || run.swaps.iter().any(|swap| swap.outcome.is_ok()) {
         return None;
     }
-    // A schedule, or a run of a hunt, can leave out swaps on purpose.
-    let is_expected = test.script.is_none() && test.variation.rounds.is_none();
+    // A hunt can leave out swaps, or aim them at a node that is down. A schedule can have none.
+    let is_swap = |op: &Op| op.process == Process::Nemesis && op.f == "swap";
+    let is_expected = || {
+        test.variation.rounds.is_none()
+            && (test.script.is_none() || !test.is_search() && run.history.each().any(|op| is_swap(&op)))
+    };
     let reason = match run.swaps.first() {
         Some(swap) => swap.outcome.as_ref().err()?.as_str(),
-        None if is_expected && test.faults.successor().is_some() => {
+        None if test.faults.successor().is_some() && is_expected() => {
             "no node was running when its swap was due, or the run ended while the swap was waiting"
         }
         None => return None,
