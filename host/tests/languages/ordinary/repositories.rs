@@ -42,7 +42,8 @@ fn check(language: &Language) {
         assert_succeeds(root, "host test -w echo --plugin one --time-limit 1");
         assert!(untracked(root).iter().all(|file| file == "Cargo.lock"), "{:?}", untracked(root));
 
-        fs::remove_file(root.join(&list)).unwrap();
+        let copy = root.join(".glomers").join(lang);
+        fs::remove_dir_all(&copy).and_then(|()| fs::create_dir(&copy)).unwrap();
         for result in ["updated the SDK", "the SDK is up to date"] {
             let printed = assert_succeeds(root, "host new .");
             assert!(printed.contains(result) && printed.matches("the SDK").count() == 1, "{printed}");
