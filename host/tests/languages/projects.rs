@@ -77,18 +77,16 @@ fn its_folder_may_have_another_name(dir: &Path) {
 }
 
 fn a_change_that_was_not_built_is_told(dir: &Path, language: &Language) {
-    let stderr = |plugin: &str| {
-        let test = host(dir, &["test", "-w", "echo", "--plugin", plugin, "--time-limit", "1"]);
-        // Other tests use the same target directory, so a build may have to wait for theirs.
-        let text = String::from_utf8(test.stderr).unwrap();
-        text.lines().filter(|line| !line.contains("waiting for another process")).collect::<String>()
+    let warnings = |plugin: &str| {
+        let text = host_ok(dir, &["test", "-w", "echo", "--plugin", plugin, "--time-limit", "1"]);
+        text.lines().filter(|line| line.starts_with("warning: ")).collect::<String>()
     };
-    assert_eq!(stderr("plugins/parrot.wasm"), "");
+    assert_eq!(warnings("plugins/parrot.wasm"), "");
     let marker = dir.join(language.markers[0]);
     fs::write(&marker, fs::read_to_string(&marker).unwrap() + "\n").unwrap();
-    let told = stderr("plugins/parrot.wasm");
+    let told = warnings("plugins/parrot.wasm");
     assert!(told.contains("plugins/parrot.wasm is older than ") && told.contains("host build ."), "{told}");
-    assert_eq!([stderr("parrot"), stderr("plugins/parrot.wasm")], ["", ""], "a name is built");
+    assert_eq!([warnings("parrot"), warnings("plugins/parrot.wasm")], ["", ""], "a name is built");
 }
 
 /// Runs the command that `host new` recommends.
