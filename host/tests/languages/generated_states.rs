@@ -89,7 +89,12 @@ fn would_host_refuse(states: &Value) -> bool {
 fn check_edits(language: &Language) {
     let text = run(Path::new(SCRIPTS), "edits.py", &[language.name, &EDITS.to_string()]);
     let edits: Vec<Edit> = serde_json::from_str(&text).unwrap();
-    let outcomes = run_natively(language, ("edits.json", &text), &["edits", "edits.json"]);
+    // Node.js gets slower with each copy of the SDK that a process has loaded.
+    let run_part = |part: &[Value]| {
+        run_natively(language, ("edits.json", &Value::from(part).to_string()), &["edits", "edits.json"])
+    };
+    let outcomes: String =
+        serde_json::from_str::<Vec<Value>>(&text).unwrap().chunks(25).map(run_part).collect();
     assert_eq!(outcomes.lines().count(), edits.len());
     for (edit, line) in edits.iter().zip(outcomes.lines()) {
         let outcome: Value = serde_json::from_str(line).unwrap();
