@@ -80,7 +80,7 @@ fn requests_and_goroutines_of_the_node_itself_survive_a_swap() {
             fs::rename(dir.join("plugins/late.wasm"), dir.join(format!("plugins/{name}.wasm"))).unwrap();
         }
         let roll = |from, to, more: &[&str]| {
-            let nemesis = format!("swap={to}");
+            let (from, nemesis) = (format!("plugins/{from}.wasm"), format!("swap=plugins/{to}.wasm"));
             let mut words =
                 vec!["test", "-w", "echo", "--plugin", from, "--nemesis", &nemesis, "--seed", "1"];
             words.extend("--nemesis-interval 0.5 --rate 50 --time-limit 5 --concurrency 10n".split(' '));
