@@ -127,6 +127,7 @@ fn a_rust_plugin_is_measured_without_its_sdk_and_a_stale_build_is_noticed() {
         fs::create_dir_all(place.path().join(file).parent().unwrap()).unwrap();
         fs::copy(source.join(file), place.path().join(file)).unwrap();
     }
+    fs::write(place.path().join("guest-sdk/checksums.txt"), "").unwrap();
     let contract = fs::read_to_string(root().join("wit/node.wit")).unwrap();
     let (version, items) = contract.split_once("package glomers:node@").unwrap().1.split_once(';').unwrap();
     let world =

@@ -79,10 +79,10 @@ fn requests_and_goroutines_of_the_node_itself_survive_a_swap() {
             host_ok(&dir, &["build"]);
             fs::rename(dir.join("plugins/late.wasm"), dir.join(format!("plugins/{name}.wasm"))).unwrap();
         }
-        let roll = |from, to, more: &[&str]| {
+        let roll = |from: &str, to: &str, more: &[&str]| {
             let (from, nemesis) = (format!("plugins/{from}.wasm"), format!("swap=plugins/{to}.wasm"));
             let mut words =
-                vec!["test", "-w", "echo", "--plugin", from, "--nemesis", &nemesis, "--seed", "1"];
+                vec!["test", "-w", "echo", "--plugin", &from, "--nemesis", &nemesis, "--seed", "1"];
             words.extend("--nemesis-interval 0.5 --rate 50 --time-limit 5 --concurrency 10n".split(' '));
             words.extend(more);
             let said = String::from_utf8(host(&dir, &words).stdout).unwrap();

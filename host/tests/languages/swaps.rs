@@ -7,7 +7,7 @@ use glomers_test_support::root;
 use glomers_test_support::tools::with_language;
 use serde_json::Value;
 
-use super::support::{g_counter, host};
+use super::support::{build_source, g_counter, host};
 
 /// The languages whose g-counter can be swapped.
 const SWAPPABLE: [&str; 6] = ["c", "cpp", "go", "zig", "js", "python"];
@@ -135,5 +135,28 @@ fn requests_that_wait_for_an_answer_are_handed_over_in_cpp() {
             swaps.iter().any(|swap| !swap["text"].as_str().unwrap().contains("with 2 bytes")),
             "{swaps:?}"
         );
+    });
+}
+
+#[test]
+#[ignore = "suite: js"]
+fn a_schedule_does_not_pass_if_its_swap_never_happens() {
+    with_language("js", |language| {
+        let place = tempfile::tempdir().unwrap();
+        // No start hook restarts an interval, so a swap waits for it until the run ends.
+        for (timer, status) in [("setTimeout", 0), ("setInterval", 2)] {
+            let source = format!(
+                "import {{ node }} from 'glomers';
+                const state = node.state({{ ticks: 0 }});
+                node.on('echo', ({{ body }}) => ({timer}(() => state.ticks++, 100), {{ type: 'echo_ok', echo: body.echo }}));"
+            );
+            fs::copy(build_source(place.path(), "ticks", language, &source), place.path().join("ticks.wasm"))
+                .unwrap();
+            let schedule = r#"{"test": "-w echo --nodes n1 --time-limit 2 --nemesis swap=ticks.wasm", "schedule": [
+                {"at": 0.5, "node": "n1", "f": "echo", "value": "a"}, {"at": 1, "fault": "swap", "nodes": ["n1"]}]}"#;
+            fs::write(place.path().join("swap.json"), schedule).unwrap();
+            let run = host(place.path(), &["test", "--schedule", "swap.json", "--plugin", "ticks.wasm"]);
+            assert_eq!(run.status.code(), Some(status), "{run:?}");
+        }
     });
 }

@@ -248,22 +248,6 @@ fn a_swap_that_did_not_happen_is_told() {
 }
 
 #[test]
-fn a_schedule_whose_only_swap_never_happens_does_not_pass() {
-    let file = tempfile::NamedTempFile::new().expect("a file");
-    for (swapped, status) in [("n1", 0), ("n2", 2)] {
-        let text = format!(
-            r#"{{"plugin": {{"name": "g-set"}}, "test": "-w g-set --nodes n1,n2 --time-limit 2 --nemesis swap=g-set",
-                "schedule": [{{"at": 0.5, "node": "n1", "f": "add", "value": 1}},
-                             {{"at": 0.9, "until": 1.5, "fault": "kill", "nodes": ["n2"]}},
-                             {{"at": 1, "fault": "swap", "nodes": ["{swapped}"]}}]}}"#
-        );
-        std::fs::write(file.path(), text).expect("it can be written");
-        let run = run(file.path());
-        assert_eq!(run.status(), status, "{}", run.stdout());
-    }
-}
-
-#[test]
 fn a_node_that_is_cut_off_may_refuse_where_nothing_wrong_is_expected() {
     let file = tempfile::NamedTempFile::new().expect("a file");
     let entries = r#"{"at": 0.5, "fault": "partition", "isolated": ["n1"]},
