@@ -7,7 +7,7 @@ use glomers_test_support::tools::with_language;
 use glomers_test_support::{host_executable, root};
 
 use super::sockets::with_debian_sources;
-use super::{Session, source};
+use super::{NO_VIOLATION, Session, source};
 use crate::support::PATIENCE;
 
 fn on_counter(session: &Session, status: i32, words: &str) -> String {
@@ -141,7 +141,11 @@ fn large_servers_are_deterministic_and_their_scenarios_fail() {
         ] {
             let example = root().join("plugins/third-party/servers").join(server);
             let table = example.join("host.toml");
-            host(0, &format!("test --seed 1 --nemesis kill,partition --check-determinism {flags}"), &table);
+            host(
+                NO_VIOLATION,
+                &format!("test --seed 1 --nemesis kill,partition --check-determinism {flags}"),
+                &table,
+            );
             for scenario in std::fs::read_dir(example.join("scenarios")).unwrap() {
                 session.write("scenario.json", &std::fs::read_to_string(scenario.unwrap().path()).unwrap());
                 host(0, "test --schedule scenario.json", &table);
