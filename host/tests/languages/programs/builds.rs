@@ -177,7 +177,7 @@ fn python_imports_are_followed() {
         let root = write(
             &session,
             &[
-                ("main.py", "from build import (\n    log,\n)\nNAME = 'data.table'"),
+                ("main.py", "from build import (\n    log,\n)\nNAME = 'data.table'\n__import__(NAME)"),
                 ("build/__init__.py", ""),
                 ("build/log.py", "from . import deep"),
                 ("build/deep.py", ""),
