@@ -113,7 +113,11 @@ fn a_search_without_time_claims_nothing() {
 #[test]
 #[ignore = "suite: long-runs"]
 fn a_write_is_forgotten_when_the_majority_that_knows_it_dies() {
-    let explained = why(&scenario("lin-kv-forgets.json"), 2);
+    // Further kills would lose a write in almost every continuation.
+    let (file, text) =
+        (tempfile::NamedTempFile::new().unwrap(), include_str!("../scenarios/lin-kv-forgets.json"));
+    std::fs::write(&file, text.replace("--latency 10", "--latency 10 --nemesis partition")).unwrap();
+    let explained = why(file.path(), 2);
     let told = explained.told();
     assert_eq!(highest(&explained.curve()).0, 1.5, "{told}");
     assert!(told.contains("kill of n2, n3, n4 begins") && told.contains("\"role\":\"leader\""), "{told}");
