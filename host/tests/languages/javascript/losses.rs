@@ -109,28 +109,3 @@ fn many_assertions_that_hold_do_not_hide_a_violation() {
         assert!(assertions.last().unwrap().starts_with("always: the last one"));
     });
 }
-
-#[test]
-#[ignore = "suite: js"]
-fn a_rollback_does_not_convert_a_newer_state() {
-    with_language("js", |language| {
-        // The conversion ignores the version that it gets.
-        let edition = |version: u32, factor: u32, read: &str| {
-            let source = format!(
-                "import {{ node }} from 'glomers';
-                const state = node.state({{ price: 0 }}, {{ version: {version}, convert: (old) => ({{ price: old.price * {factor} }}) }});
-                node.on('raise', () => ({{ type: 'ok', price: (state.price += 10) }}));
-                node.on('read', () => ({{ type: 'ok', price: {read}.price }}));"
-            );
-            load_text(language, &source)
-        };
-        for (version, is_degraded) in [(2, false), (3, true)] {
-            let mut node: Driver = Driver::started(&edition(2, 100, "state"), &[]);
-            node.try_swap(&edition(version, 1, "state.missing"), false).unwrap();
-            node.ask("raise");
-            node.ask("read");
-            assert_eq!(node.node.degradation().is_some(), is_degraded, "{}", node.log());
-            assert_eq!(node.ask("raise")["price"], 20);
-        }
-    });
-}

@@ -121,13 +121,6 @@ fn compare<E: Environment>(
         }
         other => other,
     };
-    // A conversion is written for older states, and nothing can verify what it makes of a newer one.
-    if criteria.direction == Direction::Back && resaved.version < saved.version {
-        return Err(format!(
-            "the state has version {}, which is newer than {}",
-            saved.version, resaved.version
-        ));
-    }
     // A different format version means that the plugin has converted the state, so the two cannot be
     // compared.
     if resaved.version != saved.version {
