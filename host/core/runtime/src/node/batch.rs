@@ -6,7 +6,7 @@ use wasmtime::Result;
 use wasmtime::error::Context;
 
 use super::environment::Environment;
-use super::{Node, Phase, hooks};
+use super::{Node, Phase};
 use crate::guest::{Answer, Answers, Entry, Host, Message, Trap};
 
 /// Larger batches would save no time, and a whole batch must finish within the time limit of one event.
@@ -55,7 +55,7 @@ impl<E: Environment> Node<E> {
         let Envelope { src, body, fields, .. } = message;
         // Do not batch while recording: a rollback must redeliver only the message that crashed.
         let is_ordinary =
-            matches!(self.phase, Phase::Running) && !hooks::is_waiting(self) && !self.runner.is_recording();
+            matches!(self.phase, Phase::Running) && self.swap.is_calm() && !self.runner.is_recording();
         if !is_ordinary
             || !self.runner.guest.takes_batches()
             || fields.in_reply_to.is_some()

@@ -16,7 +16,7 @@ use super::calls::is_service;
 use super::environment::Environment;
 use super::event::Event;
 use super::outbox::Outbox;
-use super::{Node, Phase, hooks};
+use super::{Node, Phase};
 use crate::guest::Trap;
 
 /// How long every node but the first waits before it calls a service. Maelstrom starts its services before
@@ -128,7 +128,7 @@ impl<E: Environment> Node<E> {
         }
         let mark = self.core().begin_event();
         let work = self.runner.guest.work().map_err(|trap| self.die(mark, trap))?;
-        hooks::record(self, Event::ListWork);
+        self.record(Event::ListWork);
         Ok(work.iter().any(|work| work.is_calling && work.is_init_handler))
     }
 
@@ -138,10 +138,13 @@ impl<E: Environment> Node<E> {
             wait.service_calls -= 1;
         }
         let before = self.core().outbox.mark();
-        self.dispatch(&message.src, message.body, message.fields.clone(), now_ns)?;
-        self.delay_since(before);
-        self.continue_init(now_ns)?;
-        self.end_input(now_ns)
+        self.dispatch(&message.src, message.body, message.fields.clone(), now_ns);
+        // The messages of an event that has trapped are taken back instead.
+        if !self.has_trapped() {
+            self.delay_since(before);
+        }
+        self.settle(now_ns)?;
+        self.continue_init(now_ns)
     }
 
     /// Sends the service calls of a postponed `init` once the services are up. Sends `init_ok` when the

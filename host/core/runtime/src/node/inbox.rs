@@ -45,8 +45,13 @@ impl Inbox {
     pub fn is_empty(&self) -> bool {
         self.messages.is_empty()
     }
+}
 
-    pub fn iter(&self) -> impl Iterator<Item = &QueuedMessage> {
-        self.messages.iter()
+impl IntoIterator for Inbox {
+    type Item = QueuedMessage;
+    type IntoIter = std::vec::IntoIter<QueuedMessage>;
+
+    fn into_iter(self) -> Self::IntoIter {
+        self.messages.into_iter()
     }
 }

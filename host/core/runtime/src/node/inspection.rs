@@ -3,7 +3,7 @@
 use glomers_protocol::{json, quote};
 
 use super::event::Event;
-use super::{Environment, Node, Phase, hooks};
+use super::{Environment, Node, Phase};
 use crate::guest::{Guest, Trap, TrapCause};
 
 /// The size limit of an inspected state, in bytes of JSON. A guest may stop serializing once it exceeds the
@@ -47,15 +47,15 @@ impl<E: Environment> Node<E> {
         });
         match state.and_then(checked) {
             Ok(shown) => {
-                hooks::record(self, Event::Inspect);
+                self.record(Event::Inspect);
                 self.is_too_large = shown.as_deref() == Some(TOO_LARGE);
                 self.check_invariants();
                 Ok(shown)
             }
             Err(trap) => {
-                hooks::recover(self, mark, trap, Event::Inspect)?;
+                self.note_trap(mark, trap, Event::Inspect);
                 let now_ns = self.core().now_ns;
-                self.end_input(now_ns).map(|()| None)
+                self.settle(now_ns).map(|()| None)
             }
         }
     }

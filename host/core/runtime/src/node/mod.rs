@@ -16,7 +16,9 @@ mod outbox;
 mod recorder;
 mod requests;
 mod runner;
+mod settle;
 mod swap;
+mod swap_api;
 mod task_names;
 #[cfg(test)]
 mod tests;
@@ -40,13 +42,17 @@ use self::recorder::Recorder;
 pub use self::runner::CopyMethod;
 use self::runner::Runner;
 pub use self::runner::observer::{is_changed_by_inspection, isolate_inspection};
-pub use self::runner::subprocess::{BackgroundTask, Child, Subprocess, Task, Tick};
-pub use self::swap::{
-    FailedAudit, FailedRestart, Handover, Otherwise, SwapEvent, SwapOptions, Swapped, check_swap_invariants,
-    final_state_warnings, has_pending_upgrade, poll_audit, replace_request, require_restartable, shell,
+pub use self::runner::subprocess::{BackgroundTask, Child, CopyError, Subprocess, Task, Tick};
+use self::runner::background::Background;
+use self::swap::Swap;
+pub use self::swap::disk::watched::FailedRestart;
+use self::swap::disk::watched::Watched;
+use self::swap::state::Input;
+pub use self::swap::{Handover, Otherwise, SwapEvent, SwapOptions, Swapped};
+pub use self::swap_api::{
+    check_swap_invariants, final_state_warnings, has_pending_upgrade, replace_request, require_restartable, shell,
     try_restart, withdraw_rehearsal, withdraw_upgrade,
 };
-use self::swap::{History, Swapper, hooks};
 use crate::guest::{Guest, Level, Limits, Origin, Plugin, Trap};
 pub use glomers_protocol::interface::{DropCause, DroppedReply, OPERATOR, disk, is_declaration, log_prefix};
 
@@ -57,9 +63,10 @@ pub struct Node<E: Environment> {
     phase: Phase,
     /// Messages to deliver to the guest in one call.
     batch: Batch,
-    /// The swap's data. Outside `swap`, the node reaches it only through [`hooks`].
-    swapper: Swapper,
-    history: History,
+    /// Only `settle` and `swap_api` use it.
+    swap: Swap,
+    /// The running check of a restart, with the version that it checks.
+    restart_check: Option<([u8; 32], Background<Watched>)>,
     /// Whether the guest's state exceeded the size limit of `inspect`. Finding that out is slow, so it is not
     /// retried.
     is_too_large: bool,
@@ -92,8 +99,8 @@ pub fn new_node<E: Environment>(
         cluster_wait,
         phase: Phase::Waiting(Inbox::default()),
         batch: Batch::default(),
-        swapper: Swapper::new(),
-        history: History::new(),
+        swap: Swap::default(),
+        restart_check: None,
         is_too_large: false,
         is_start_refused: false,
     })
@@ -177,13 +184,13 @@ impl<E: Environment> Node<E> {
 
     /// The next time at which [`Node::fire`] has work to do, on the same clock as its `now_ns` argument.
     pub fn next_alarm_ns(&mut self) -> Option<u64> {
-        let with_timers = !hooks::defers_timers(self);
+        let with_timers = !self.defers_timers();
         let core = self.runner.core();
         let alarm_ns = match &self.phase {
             Phase::AwaitingCluster(wait) => Some(wait.next_alarm_ns()),
             _ => core.calls.next_alarm_ns(with_timers).into_iter().chain(core.next_expiry_ns()).min(),
         };
-        hooks::next_alarm_ns(self).into_iter().chain(alarm_ns).min()
+        self.next_swap_alarm_ns().into_iter().chain(alarm_ns).min()
     }
 
     /// Handles one message. After a trap, the outbox holds an error 13 for every pending request, and the
@@ -194,7 +201,8 @@ impl<E: Environment> Node<E> {
         match &self.phase {
             Phase::Running => {}
             Phase::Waiting(_) => {
-                return self.receive_early(message, fields).map(|()| self.check_invariants());
+                self.receive_early(message, fields)?;
+                return self.settle(now_ns);
             }
             // A second `init` does not show that the cluster is up, because every node receives an `init`.
             Phase::AwaitingCluster(_) if fields.is("init") => {}
@@ -203,12 +211,12 @@ impl<E: Environment> Node<E> {
             }
             Phase::AwaitingCluster(_) => self.end_cluster_wait(now_ns),
         }
-        if hooks::intercept(self, message) {
+        if self.intercept(message) {
             self.check_invariants();
             return Ok(());
         }
-        self.dispatch(&message.src, message.body, fields, now_ns)?;
-        self.end_input(now_ns)
+        self.dispatch(&message.src, message.body, fields, now_ns);
+        self.settle(now_ns)
     }
 
     /// Completes this call of `disk.sync`: the writes that preceded it are now durable.
@@ -234,17 +242,9 @@ impl<E: Environment> Node<E> {
         self.set_now(now_ns);
         self.continue_init(now_ns)?;
         if matches!(self.phase, Phase::Running) {
-            self.fire_alarms(now_ns, false)?;
+            self.fire_alarms(now_ns)?;
         }
-        self.end_input(now_ns)
-    }
-
-    /// Lets a swap or a rollback continue, after the node has handled an input.
-    #[inline]
-    fn end_input(&mut self, now_ns: u64) -> Result<(), Trap> {
-        hooks::advance(self, now_ns)?;
-        self.check_invariants();
-        Ok(())
+        self.settle(now_ns)
     }
 
     #[inline]
@@ -253,32 +253,28 @@ impl<E: Environment> Node<E> {
         assert_eq!(check_swap_invariants(self), Ok(()));
     }
 
-    /// Delivers the timers, syncs, timeouts and expiries that are due. With `ends_window`, that includes the
-    /// timers that a swap has deferred.
-    fn fire_alarms(&mut self, now_ns: u64, ends_window: bool) -> Result<(), Trap> {
+    /// Delivers the timers, syncs, timeouts and expiries that are due.
+    fn fire_alarms(&mut self, now_ns: u64) -> Result<(), Trap> {
         loop {
-            let with_timers = ends_window || !hooks::defers_timers(self);
-            let Some(due) = self.core().calls.pop_due(now_ns, with_timers) else { break };
-            match due {
-                Due::Timer(timer) => hooks::deliver(self, Event::Timer(timer))?,
-                Due::Synced(call) => hooks::deliver(self, Event::Synced(call))?,
-                Due::TimedOut(call, identity) => {
+            let with_timers = !self.defers_timers();
+            match self.core().calls.pop_due(now_ns, with_timers) {
+                Some(Due::Timer(timer)) => self.deliver(Event::Timer(timer)),
+                Some(Due::Synced(call)) => self.deliver(Event::Synced(call)),
+                Some(Due::TimedOut(call, identity)) => {
                     self.core().calls.timed_out.push(call);
                     let text = format!("no answer from {} in time", self.core().calls.destination(identity));
-                    hooks::deliver_outcome(
-                        self,
-                        call,
-                        identity,
-                        Err(calls::failure(ErrorCode::TIMEOUT, &text)),
-                    )?;
+                    self.deliver_outcome(call, identity, Err(calls::failure(ErrorCode::TIMEOUT, &text)));
                 }
+                // Requests expire after the timers have fired, because a timer may still reply at the last moment.
+                None => match self.core().pop_expired() {
+                    Some(request) => self.deliver(Event::Expired(request)),
+                    None => return Ok(()),
+                },
+            }
+            if self.has_trapped() {
+                self.settle(now_ns)?;
             }
         }
-        // Requests expire after the timers have fired, because a timer may still reply at the last moment.
-        while let Some(request) = self.core().pop_expired() {
-            hooks::deliver(self, Event::Expired(request))?;
-        }
-        Ok(())
     }
 
     /// Handles `init`, or queues any other message until `init` arrives.
@@ -332,6 +328,7 @@ impl<E: Environment> Node<E> {
         self.runner.settings = settings;
         started?;
         self.runner.note_init();
+        self.runner.has_started = true;
         if let Some(tape) = &mut self.runner.guest.host().tape {
             tape.commit();
         }
@@ -357,62 +354,34 @@ impl<E: Environment> Node<E> {
         }
         self.send_or_delay(&sent);
         self.continue_init(now_ns)?;
-        self.deliver_queued(&early)
-    }
-
-    /// Delivers queued messages to the guest.
-    fn deliver_queued(&mut self, inbox: &Inbox) -> Result<(), Trap> {
-        let mut waiting = inbox.iter();
-        while let Some(message @ QueuedMessage { src, body, arrived_ns }) = waiting.next() {
-            let fields = Body::scan(body).map_err(|error| Trap::new(format!("malformed body: {error}")))?;
-            // An earlier message may have crashed the guest and started a rollback, which holds the remaining
-            // requests.
-            if fields.in_reply_to.is_none() && hooks::hold(self, message) {
-                continue;
-            }
-            if let Err(trap) = self.dispatch(src, body, fields, *arrived_ns) {
-                self.fail_queued(waiting, &trap.reason);
-                return Err(trap);
-            }
-        }
+        self.swap.queue.extend(early.into_iter().map(Input::Request));
         Ok(())
     }
 
-    /// After a trap, replies with error 13 to the requests that were queued but never delivered.
-    fn fail_queued<'w>(&mut self, waiting: impl Iterator<Item = &'w QueuedMessage>, reason: &str) {
-        let core = self.core();
-        for QueuedMessage { src, body, arrived_ns } in waiting {
-            let msg_id = Body::scan(body).ok().and_then(|fields| fields.msg_id);
-            core.open_request(src, msg_id, *arrived_ns);
-        }
-        core.fail_pending(core.outbox.mark(), reason);
-    }
-
-    fn dispatch(&mut self, src: &str, body: &str, fields: Body<'_>, arrived_ns: u64) -> Result<(), Trap> {
+    fn dispatch(&mut self, src: &str, body: &str, fields: Body<'_>, arrived_ns: u64) {
         if let Some(call) = fields.in_reply_to {
             return self.deliver_reply(call, src, body, &fields);
         }
         if fields.is("init") {
             let reason = format!("this node is already initialised as {}", self.core().id);
             self.log(Level::Warn, &format!("second init from {src}: {reason}"));
-            self.refuse(src, fields.msg_id, ErrorCode::ABORT, &reason);
-            return Ok(());
+            return self.refuse(src, fields.msg_id, ErrorCode::ABORT, &reason);
         }
         let request = self.core().open_request(src, fields.msg_id, arrived_ns);
-        hooks::deliver(self, Event::Message { src: src.into(), request, body: body.into() })
+        self.deliver(Event::Message { src: src.into(), request, body: body.into() });
     }
 
     /// Delivers a reply as the outcome of its call. Drops the reply if that call is not open.
-    fn deliver_reply(&mut self, call: u64, src: &str, body: &str, fields: &Body<'_>) -> Result<(), Trap> {
+    fn deliver_reply(&mut self, call: u64, src: &str, body: &str, fields: &Body<'_>) {
         let now_ns = self.core().now_ns;
         let Some((kind, identity)) = self.core().calls.close(call, now_ns) else {
             self.log(
                 Level::Debug,
                 &format!("dropped a late or unexpected reply from {src}: in_reply_to {call}"),
             );
-            return Ok(());
+            return;
         };
-        hooks::deliver_outcome(self, call, identity, kind.outcome(body, fields))
+        self.deliver_outcome(call, identity, kind.outcome(body, fields));
     }
 
     /// Sets the time of the next event. The time does not advance in [`Phase::AwaitingCluster`].
@@ -480,8 +449,11 @@ impl<E: Environment> Node<E> {
             Phase::Waiting(inbox) => std::mem::take(inbox),
             _ => Inbox::default(),
         };
-        let held = hooks::abort(self);
-        self.fail_queued(early.iter().chain(held.iter()), &trap.reason);
+        let (held, core) = (self.swap.abort(), self.runner.core());
+        for QueuedMessage { src, body, arrived_ns } in early.into_iter().chain(held) {
+            core.open_request(&src, Body::scan(&body).ok().and_then(|fields| fields.msg_id), arrived_ns);
+        }
+        core.fail_pending(core.outbox.mark(), &trap.reason);
         trap
     }
 

@@ -51,9 +51,6 @@ pub(super) struct Tape {
     committed: usize,
     /// Whether the instance is temporary, so that its log and its assertions are dropped.
     pub is_muted: bool,
-    /// The offset that is added to the clocks of a temporary instance. If it is not zero, disk writes are
-    /// discarded.
-    pub ahead_ns: u64,
     /// Whether a temporary instance sees an empty disk.
     pub hides_disk: bool,
     /// If set, it collects the existing keys that the instance reads.
@@ -125,12 +122,6 @@ impl Kind {
     /// The Go SDK cancels this unassigned ID just before it sets a timer that only lets the runtime check its
     /// own timers.
     pub const WAKEUP_MARK: Kind = Kind::CancelTimer(u64::MAX);
-
-    /// Whether the import may change something outside the guest, so that repeating or forgetting it is
-    /// unsafe.
-    pub fn is_effect(self) -> bool {
-        matches!(self, Kind::Call | Kind::ServiceWrite | Kind::Reply | Kind::Output)
-    }
 }
 
 impl Import {
@@ -229,22 +220,9 @@ impl Tape {
         std::mem::replace(&mut self.committed, self.imports.len())..self.committed
     }
 
-    /// Copies the imports of the completed events, except those in the `omitted` ranges, which must be
-    /// sorted.
-    pub fn without(&self, omitted: &[Range<usize>]) -> Tape {
-        let (mut imports, mut next) = (Vec::new(), 0);
-        for range in omitted.iter().chain([&(self.committed..self.committed)]) {
-            imports.extend_from_slice(&self.imports[next..range.start]);
-            next = range.end;
-        }
-        Tape {
-            committed: imports.len(),
-            imports,
-            bytes: self.bytes,
-            has_written: self.has_written,
-            originals: self.originals.clone(),
-            ..Tape::default()
-        }
+    /// A tape that can replay the imports before this position.
+    pub fn until(&self, end: usize) -> Tape {
+        Tape { committed: end, imports: self.imports[..end].to_vec(), ..Tape::default() }
     }
 
     /// Drops the imports of the current event, and replays the others from this position.
@@ -266,7 +244,7 @@ impl Tape {
         self.imports.iter().skip(position).all(|import| import.kind == Kind::ReadClock)
     }
 
-    /// The recorded result of an import. If a replay omits events, a language's runtime may read the clock at
+    /// The recorded result of an import. In another version, a language's runtime may read the clock at
     /// other times, so an additional reading repeats the last one, and a missing one is skipped.
     fn recorded(&mut self, position: usize, kind: Kind, arguments: u64) -> Option<&Import> {
         let (earlier, later) = self.imports.split_at_checked(position)?;
@@ -320,10 +298,6 @@ impl<E: Environment> Recorder<E> {
 
     fn is_muted(&self) -> bool {
         self.tape.as_ref().is_some_and(|tape| tape.position.is_some() || tape.is_muted)
-    }
-
-    fn ahead_ns(&self) -> u64 {
-        self.tape.as_ref().map_or(0, |tape| tape.ahead_ns)
     }
 
     fn hides_disk(&self) -> bool {
@@ -489,9 +463,6 @@ impl<E: Environment> Host for Recorder<E> {
     }
 
     fn disk_write(&mut self, changes: Vec<Change>, is_whole: bool) -> Result<Result<(), DiskError>> {
-        if self.ahead_ns() > 0 {
-            return Ok(Ok(()));
-        }
         let hash = |Change { key, value }: &Change| FxBuildHasher.hash_one((key, value));
         let contents: Vec<u64> =
             if self.tape.is_some() { changes.iter().map(hash).collect() } else { Vec::new() };
@@ -499,10 +470,7 @@ impl<E: Environment> Host for Recorder<E> {
     }
 
     fn disk_sync(&mut self) -> Result<u64> {
-        let is_ahead = self.ahead_ns() > 0;
-        self.open_call(Kind::Query, "disk-sync", 0, |core| {
-            if is_ahead { core.calls.open_sync() } else { core.disk_sync() }
-        })
+        self.open_call(Kind::Query, "disk-sync", 0, Core::disk_sync)
     }
 
     fn assert(&mut self, assertion: &Assertion<'_>) -> Result<()> {
@@ -512,12 +480,12 @@ impl<E: Environment> Host for Recorder<E> {
 
 impl<E: Environment> Surroundings for Recorder<E> {
     fn now_ns(&mut self) -> u64 {
-        self.read_number(Kind::ReadClock, "now", Surroundings::now_ns).saturating_add(self.ahead_ns())
+        self.read_number(Kind::ReadClock, "now", Surroundings::now_ns)
     }
 
     fn wall_clock_ns(&mut self) -> u64 {
         self.read_number(Kind::ReadClock, "wall-clock", Surroundings::wall_clock_ns)
-            .saturating_add(self.ahead_ns())
+            
     }
 
     fn random(&mut self) -> u64 {

@@ -37,3 +37,8 @@ pub fn summarize<'a>(names: impl Iterator<Item = &'a str>) -> Option<String> {
     names.extend((counts.len() > MAX_NAMED).then(|| "and more".to_owned()));
     (!names.is_empty()).then(|| names.join(", "))
 }
+
+/// Names the tasks that may keep a swap waiting.
+pub fn name_unfinished(work: &[Work]) -> Option<String> {
+    summarize(work.iter().filter(|work| !work.is_from_start || work.is_calling).map(|work| &*work.name))
+}

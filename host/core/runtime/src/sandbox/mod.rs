@@ -47,6 +47,6 @@ pub use running::{Running, function};
 pub use state::State;
 pub use surroundings::Surroundings;
 pub(crate) use tiers::{Tiers, depends_on_tier};
-pub(crate) use trap::{Crash, Toolchain};
+pub(crate) use trap::Toolchain;
 
 pub use glomers_protocol::interface::{LastWords, Level, Origin, Trap, TrapCause};

@@ -12,7 +12,7 @@ use super::engine;
 use super::limits::Limits;
 use super::state::State;
 use super::surroundings::Surroundings;
-use super::{Crash, Trap, TrapCause, heap, shortage, stack, trap};
+use super::{Trap, TrapCause, heap, shortage, stack, trap};
 
 /// A component instance. After a [`Trap`] it must not be called again.
 pub struct Running<H: Surroundings + ?Sized> {
@@ -126,9 +126,8 @@ fn trap<H: Surroundings + ?Sized>(
     let words = std::mem::take(store.data_mut().words());
     let cause = store.data_mut().meter.note_failure(error);
     let toolchain = store.data().toolchain;
-    let (mut trap, crash) = trap::of_error(error, &words, limits.event_timeout, toolchain, &mut *store);
+    let mut trap = trap::of_error(error, &words, limits.event_timeout, toolchain, &mut *store);
     let state = store.data_mut();
-    state.crash = Some(if cause.is_some() { Crash::Abrupt } else { crash });
     trap.cause = trap.cause.or(state.exceeded_limit());
     if let Some(cause) = cause {
         (trap.reason, trap.cause) = match shortage::explain(&cause) {

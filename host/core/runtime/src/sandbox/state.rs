@@ -10,7 +10,7 @@ use super::deadline::Deadline;
 use super::limits::{Limits, Meter};
 use super::streams::Streams;
 use super::trap::STUBBED_WASI;
-use super::{Crash, LastWords, Level, Origin, Surroundings, Toolchain, TrapCause};
+use super::{LastWords, Level, Origin, Surroundings, Toolchain, TrapCause};
 
 /// The host-side state of one instance. `H` may be unsized, for components that are type-checked but never
 /// run.
@@ -23,8 +23,6 @@ pub struct State<H: ?Sized> {
     /// Whether the warning about a blocking sleep has been logged.
     has_warned_of_sleep: bool,
     pub(super) toolchain: Toolchain,
-    /// The kind of the trap that has ended the instance.
-    pub(crate) crash: Option<Crash>,
     /// The last value of WASI's monotonic clock. `sleep_until` uses it instead of reading the clock again,
     /// because an extra reading would change the recording that a swap replays.
     pub(super) last_monotonic_ns: u64,
@@ -43,7 +41,6 @@ impl<H: Surroundings + ?Sized> State<H> {
             streams: Streams::default(),
             has_warned_of_sleep: false,
             toolchain: Toolchain::Other,
-            crash: None,
             last_monotonic_ns: 0,
         }
     }

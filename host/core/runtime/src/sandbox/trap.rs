@@ -51,44 +51,20 @@ pub(super) fn refusal(reason: impl Into<String>, words: &LastWords) -> Trap {
     Trap { reason: reason.into(), frames: words.tell().frames, cause: None }
 }
 
-/// What a crash has done to the task in which it happened.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Crash {
-    /// The guest's runtime has unwound the task before it trapped, so the task's cleanup code has run. Go
-    /// does that for a panic, and JavaScript for an uncaught error.
-    Unwound,
-    /// The task has stopped where it was, as it does for a WebAssembly exception or at a limit.
-    Abrupt,
-}
-
-impl Crash {
-    /// Classifies the report with which a guest's own runtime has ended it.
-    fn reported(report: &str, toolchain: Toolchain) -> Crash {
-        let is_script_error = report.strip_prefix("uncaught ").is_some_and(|it| !it.starts_with("exception"));
-        let is_go_panic = toolchain == Toolchain::Go && report.starts_with("panic");
-        if is_script_error || is_go_panic { Crash::Unwound } else { Crash::Abrupt }
-    }
-}
-
-/// Builds a trap from wasmtime's error and the guest's output during the failed event, and classifies it.
+/// Builds a trap from wasmtime's error and the guest's output during the failed event.
 pub(super) fn of_error(
     error: &wasmtime::Error,
     output: &LastWords,
     event_timeout: Duration,
     toolchain: Toolchain,
     mut store: impl AsContextMut,
-) -> (Trap, Crash) {
+) -> Trap {
     if let Some(reason) = shortage::explain(error) {
-        return (Trap { cause: Some(TrapCause::Unsupported), ..Trap::new(reason) }, Crash::Abrupt);
+        return Trap { cause: Some(TrapCause::Unsupported), ..Trap::new(reason) };
     }
     let Told { reason, frames } = output.tell();
     let termination = Termination::of(error, &mut store);
     let is_failure = matches!(termination, Termination::Exit { is_success: false });
-    let mut crash = Crash::Abrupt;
-    let mut reported = |report: String| {
-        crash = Crash::reported(&report, toolchain);
-        report
-    };
     let reason = match reason {
         _ if is_in_async_stub(error) => format!("the plugin called an async built-in; {NO_ASYNC}"),
         words if exception::is_uncaught(error) => {
@@ -101,17 +77,15 @@ pub(super) fn of_error(
         }
         // An abort, or a failing exit after a stack trace, is how a runtime ends a panic. Report only the
         // panic message.
-        Some(words) if matches!(termination, Termination::Abort) || is_failure && !frames.is_empty() => {
-            reported(words)
-        }
+        Some(words) if matches!(termination, Termination::Abort) || is_failure && !frames.is_empty() => words,
         words if is_failure => match words.or_else(|| output.last_remark()) {
-            Some(words) => format!("{}; then the plugin called exit", reported(words)),
+            Some(words) => format!("{words}; then the plugin called exit"),
             None => termination.describe(error, event_timeout, toolchain),
         },
         _ => termination.describe(error, event_timeout, toolchain),
     };
     let frames = if frames.is_empty() { plugin_frames(error) } else { frames };
-    (Trap { reason, frames, cause: None }, crash)
+    Trap { reason, frames, cause: None }
 }
 
 /// How a guest terminated, according to wasmtime's error.
@@ -226,22 +200,4 @@ fn plugin_frames(error: &wasmtime::Error) -> Vec<String> {
     let backtrace = error.downcast_ref::<WasmBacktrace>();
     let frames = backtrace.map(WasmBacktrace::frames).unwrap_or_default();
     backtrace::own(frames.iter().map(wasmtime::FrameInfo::func_name))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_a_script_error_and_a_go_panic_unwind_their_task() {
-        for (report, toolchain, expected) in [
-            ("uncaught TypeError: not a function", Toolchain::Interpreter, Crash::Unwound),
-            ("panic: assignment to entry in nil map", Toolchain::Go, Crash::Unwound),
-            ("fatal error: all goroutines are asleep", Toolchain::Go, Crash::Abrupt),
-            ("panicked at src/lib.rs:3:1: oops", Toolchain::Other, Crash::Abrupt),
-            ("uncaught exception: std::out_of_range", Toolchain::C, Crash::Abrupt),
-        ] {
-            assert_eq!(Crash::reported(report, toolchain), expected, "{report}");
-        }
-    }
 }

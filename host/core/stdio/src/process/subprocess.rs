@@ -14,7 +14,7 @@ use std::task::Poll;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use glomers_runtime::node::{BackgroundTask, Child, Subprocess, Task, Tick};
+use glomers_runtime::node::{BackgroundTask, Child, CopyError, Subprocess, Task, Tick};
 use rustix::event::{PollFd, PollFlags, poll};
 use rustix::process::getpid;
 
@@ -30,9 +30,7 @@ const MIN_WAIT: Duration = Duration::from_secs(20);
 /// The stack of a thread that runs a guest. It equals that of a main thread.
 const STACK_BYTES: usize = 8 << 20;
 
-const RETRY: &str = "To keep the state, try again when the machine is less busy";
-
-fn run(task: Task<'_>, cpu_limit: Duration) -> Result<Vec<u8>, String> {
+fn run(task: Task<'_>, cpu_limit: Duration) -> Result<Vec<u8>, CopyError> {
     let timeout = cpu_limit.saturating_mul(WAIT_FACTOR).max(MIN_WAIT);
     let child = Forked::start(timeout, |_| {
         // Use a CPU timer, because the thread that interrupts slow guests does not survive the fork.
@@ -41,28 +39,24 @@ fn run(task: Task<'_>, cpu_limit: Duration) -> Result<Vec<u8>, String> {
         limit_cpu_time(TASK_TIMER, Duration::ZERO);
         Ok(output)
     });
-    let mut child = child.map_err(|error| format!("the host cannot fork a process for `save`: {error}"))?;
-    if let Err(error) = child.read(timeout) {
-        return Err(format!("the process that runs `save` did not finish: {error}. {RETRY}"));
-    }
-    child.finish().map_err(|status| match status {
-        Some(status) if status.signal() == Some(libc::SIGPROF) => {
-            format!("`save` did not return within {cpu_limit:?} (--event-timeout). {RETRY}")
-        }
-        status => format!("the process that runs `save` failed{}", describe(status)),
+    let mut child = child.map_err(|error| CopyError::System(not_forked(&error)))?;
+    child.read(timeout).map_err(|error| CopyError::System(not_finished(&error)))?;
+    child.finish().map_err(|status| match status.and_then(|status| status.signal()) {
+        Some(signal) if [TASK_TIMER.1, EVENT_TIMER.1].contains(&signal) => CopyError::TimeLimit,
+        _ => CopyError::System(ended_early(status)),
     })
 }
 
-fn spawn(task: BackgroundTask<'_>, tick: Tick, timeout: Duration) -> Option<Box<dyn Child>> {
+fn spawn(task: BackgroundTask<'_>, tick: Tick, timeout: Duration) -> Result<Box<dyn Child>, String> {
     let (log, parent) = (tempfile::tempfile().ok(), getpid());
     let mut child = Forked::start(timeout, |mut socket| {
         copy::run_in_background(parent, log.as_ref(), tick)?;
         socket.read_exact(&mut [0])?;
         Ok(task())
     })
-    .ok()?;
+    .map_err(|error| not_forked(&error))?;
     child.log = log;
-    Some(Box::new(child))
+    Ok(Box::new(child))
 }
 
 fn thread(task: Box<dyn FnOnce() + Send>) {
@@ -144,10 +138,8 @@ impl Child for Forked {
         }
         Poll::Ready(match self.read(patience) {
             Ok(false) => return Poll::Pending,
-            Ok(true) => {
-                self.finish().map_err(|it| format!("the copy of the node ended early{}", describe(it)))
-            }
-            Err(error) => Err(format!("the copy of the node did not finish: {error}")),
+            Ok(true) => self.finish().map_err(ended_early),
+            Err(error) => Err(not_finished(&error)),
         })
     }
 
@@ -169,8 +161,16 @@ impl Drop for Forked {
     }
 }
 
-fn describe(status: Option<ExitStatus>) -> String {
-    status.map(|status| format!(" ({status})")).unwrap_or_default()
+fn not_forked(error: &io::Error) -> String {
+    format!("the node cannot fork a copy of itself: {error}")
+}
+
+fn not_finished(error: &io::Error) -> String {
+    format!("a copy of the node did not finish: {error}")
+}
+
+fn ended_early(status: Option<ExitStatus>) -> String {
+    format!("a copy of the node ended early{}", status.map(|it| format!(" ({it})")).unwrap_or_default())
 }
 
 /// Checks and removes the length at the end of the child's output. The length proves that the child finished,

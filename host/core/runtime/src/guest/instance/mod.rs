@@ -14,7 +14,7 @@ use super::contract::Exports;
 use super::host::Host;
 use super::plugin::{Code, Plugin};
 use super::types::{Answers, Context, Entry, Failure, Message, Saved};
-use crate::sandbox::{Crash, Limits, Running, State, Trap, depends_on_tier, function};
+use crate::sandbox::{Limits, Running, State, Trap, depends_on_tier, function};
 
 /// The extra memory that `save` may use, as a multiple of the memory limit. A buffer that grows by doubling
 /// can take three times the size of its contents.
@@ -147,11 +147,6 @@ impl<H: Host> Guest<H> {
     /// to this one.
     pub(crate) fn replace_instance(&mut self, successor: Guest<H>) {
         *self = Guest { host: self.host.take(), ..successor };
-    }
-
-    /// The kind of the trap that ended this guest, if one did.
-    pub(crate) fn crash(&mut self) -> Option<Crash> {
-        self.running.state().crash
     }
 
     /// Whether this guest exports `migrate`, so that it can save and load its state.

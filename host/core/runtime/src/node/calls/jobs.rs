@@ -1,14 +1,13 @@
 //! The guest's protected jobs, and the tasks that wait to begin one (`jobs` in `wit/node.wit`).
 //!
-//! A job takes its ID from those of timers, so that a recording can attribute it to a handler in the same
-//! way. A task waits on a timer that has no deadline until the node admits it.
+//! A job takes its ID from those of timers, so that the two can be ordered.
+//! A task waits on a timer that has no deadline until the node admits it.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::BTreeMap;
 
 use glomers_protocol::Names;
 
-use super::{Alarm, Calls, MAX_OUTSTANDING, UNSENT_NS, Wakeup};
-use crate::node::recorder::Import;
+use super::{Alarm, Calls, MAX_OUTSTANDING, UNSENT_NS};
 
 /// The limits on the names of jobs: their number, and the length of each. Further jobs have no name.
 const MAX_NAMES: usize = 1024;
@@ -23,64 +22,18 @@ pub(in crate::node) type JobName = Option<u32>;
 #[derive(Clone, Debug, Default)]
 pub(in crate::node) struct Jobs {
     pub open: BTreeMap<u64, JobName>,
-    /// The open jobs that the pending swap does not wait for, because their tasks have crashed.
-    pub abandoned: Vec<u64>,
     /// When a job last ended, or was admitted alone.
     pub progress_ns: u64,
-    /// Whether the last refusal found an open job that was waiting for a new one.
-    pub are_dependent: bool,
     names: Names,
 }
 
 impl Jobs {
-    /// The jobs that a swap waits for, oldest first.
-    pub fn awaited(&self) -> impl Iterator<Item = u64> {
-        self.open.keys().copied().filter(|job| !self.abandoned.contains(job))
-    }
-
     pub fn oldest(&self) -> Option<u64> {
-        self.awaited().next()
+        self.open.keys().next().copied()
     }
 
     pub fn open_names(&self) -> impl Iterator<Item = &str> {
-        self.awaited().filter_map(|job| self.name(job))
-    }
-
-    pub fn abandoned_names(&self) -> impl Iterator<Item = &str> {
-        self.abandoned.iter().filter_map(|job| self.name(*job))
-    }
-
-    fn name(&self, job: u64) -> Option<&str> {
-        Some(self.open.get(&job)?.map_or("a job", |index| &self.names.all()[index as usize]))
-    }
-
-    /// The open jobs that these imports have begun.
-    pub fn begun_by(&self, imports: &[Import]) -> Vec<u64> {
-        imports.iter().filter_map(|import| self.open_job(import.wakeup()?)).collect()
-    }
-
-    /// The open job that these imports began last before one of `own`. A wakeup of `others` between the two
-    /// rules the job out, because it may be waiting for that instead.
-    pub fn begun_before(
-        &self,
-        imports: &[Import],
-        own: &HashSet<Wakeup>,
-        others: &HashSet<Wakeup>,
-    ) -> Option<u64> {
-        let earlier = imports.iter().rev().filter_map(Import::wakeup).skip_while(|it| !own.contains(it));
-        earlier.skip(1).take_while(|it| !others.contains(it)).find_map(|it| self.open_job(it))
-    }
-
-    /// The wakeups for which the open jobs of these imports first waited, except for the jobs in `ended`.
-    pub fn first_wakeups(&self, imports: &[Import], ended: &[u64]) -> Vec<Wakeup> {
-        let wakeups: Vec<_> = imports.iter().filter_map(Import::wakeup).collect();
-        let is_running = |wakeup| self.open_job(wakeup).is_some_and(|job| !ended.contains(&job));
-        wakeups.windows(2).filter(|pair| is_running(pair[0])).map(|pair| pair[1]).collect()
-    }
-
-    fn open_job(&self, wakeup: Wakeup) -> Option<u64> {
-        let Wakeup::Timer(id) = wakeup else { return None };
-        self.open.contains_key(&id).then_some(id)
+        self.open.values().map(|name| name.map_or("a job", |index| &self.names.all()[index as usize]))
     }
 }
 

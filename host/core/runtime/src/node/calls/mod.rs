@@ -111,9 +111,6 @@ pub(super) struct Calls {
     timers: HashMap<u64, u64, FxBuildHasher>,
     alarms: BTreeSet<(u64, Alarm)>,
     pub jobs: Jobs,
-    /// Whether a key-value write succeeds at its deadline, with the same outcome as a sync. Only a copy sets
-    /// it.
-    pub completes_writes: bool,
     /// The calls that timed out when the node last fired its alarms.
     pub timed_out: Vec<u64>,
     last_call_id: u64,
@@ -295,17 +292,6 @@ impl Calls {
         }
     }
 
-    /// Removes a call, a timer or a job that an omitted event has started.
-    pub fn forget(&mut self, wakeup: Wakeup) {
-        match wakeup {
-            Wakeup::Call(call) => self.withdraw(call),
-            Wakeup::Timer(id) => {
-                self.cancel_timer(id);
-                self.jobs.open.remove(&id);
-            }
-        }
-    }
-
     /// Whether a call or a sync is open.
     pub fn has_calls(&self) -> bool {
         !self.calls.is_empty()
@@ -389,9 +375,6 @@ impl Calls {
         Some(match alarm {
             Alarm::Call(call) => {
                 let open = self.calls.remove(&call)?;
-                if self.completes_writes && matches!(open.kind, CallKind::KvWrite | CallKind::KvCas) {
-                    return Some(Due::Synced(call));
-                }
                 if let Some(link) = self.links.get_mut(open.dest as usize) {
                     link.note_timeout(now_ns);
                 }

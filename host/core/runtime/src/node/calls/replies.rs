@@ -12,7 +12,7 @@ const MAX_BYTES: usize = 4 << 20;
 type Reply = Result<String, Failure>;
 
 /// The last reply to each call, by the hash of its arguments.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(in crate::node) struct Replies {
     last: FxHashMap<u64, Reply>,
     bytes: usize,

@@ -27,7 +27,7 @@ pub(in crate::node) struct Gate {
     passes_calls: bool,
     /// Set while the timers of the guest's own runtime are deferred. It stays set between two windows of a
     /// hold, when `withheld` is briefly `None`.
-    pub(super) deferral: Option<Deferral>,
+    pub defers_own_timers: bool,
     /// Set while tasks must wait before they begin a job.
     barrier: Option<Barrier>,
     /// The peers whose messages a degraded node drops, in both directions.
@@ -78,16 +78,6 @@ impl Gate {
 
     pub fn withheld(&self) -> &[Unsent] {
         self.withheld.as_deref().unwrap_or_default()
-    }
-
-    /// Begins to defer the timers of the guest's runtime, or with `None` stops that.
-    pub fn defer_timers(&mut self, how: Option<Deferral>) {
-        self.deferral = how;
-    }
-
-    #[inline]
-    pub fn deferral(&self) -> Option<Deferral> {
-        self.deferral
     }
 
     /// Makes new jobs wait until [`Core::remove_barrier`].
@@ -141,34 +131,6 @@ impl Barrier {
     }
 }
 
-/// How the node defers the timers of a guest that runs the due ones in every event, as Go does.
-#[derive(Clone, Copy)]
-pub(in crate::node) enum Deferral {
-    /// The node calls `timers.defer` before each event.
-    ByGuest,
-    /// For a guest without that export.
-    ByClock(StoppedClock),
-}
-
-/// A monotonic clock that stops between events. It still runs within an event, so that a busy wait ends.
-#[derive(Clone, Copy)]
-pub(in crate::node) struct StoppedClock {
-    /// The interval during which the clock is stopped, on the driver's clock.
-    pub since_ns: u64,
-    pub until_ns: u64,
-    /// The latest time that the guest has read. Later readings are never lower.
-    pub reading_ns: u64,
-}
-
-impl StoppedClock {
-    /// Returns this clock with its reading updated. `real_ns` is the reading of the real clock, and
-    /// `event_ns` is the start of the current event.
-    pub fn at(self, event_ns: u64, real_ns: u64) -> StoppedClock {
-        let lag_ns = event_ns.min(self.until_ns).saturating_sub(self.since_ns);
-        StoppedClock { reading_ns: self.reading_ns.max(real_ns.saturating_sub(lag_ns)), ..self }
-    }
-}
-
 #[derive(Clone)]
 pub(in crate::node) struct Unsent {
     pub call: u64,
@@ -217,7 +179,7 @@ impl<E: Environment> Core<E> {
     /// Sends the withheld calls, and stops withholding.
     pub(in crate::node) fn send_withheld(&mut self) {
         self.flush_withheld();
-        (self.gate.withheld, self.gate.passes_calls, self.gate.deferral) = (None, false, None);
+        (self.gate.withheld, self.gate.passes_calls, self.gate.defers_own_timers) = (None, false, false);
     }
 
     /// Sends the withheld calls that are still open, and starts their timeouts.
@@ -235,7 +197,7 @@ impl<E: Environment> Core<E> {
     pub(in crate::node) fn delays_job(&self, within: u64, request: u64) -> bool {
         self.gate.barrier.is_some_and(|barrier| !barrier.is_suspended(self.calls.jobs.oldest()))
             && !self.calls.jobs.open.contains_key(&within)
-            && self.requests.get(request).is_none()
+            && !self.is_unanswered(request)
     }
 
     /// Lets all jobs begin, including those that wait.
@@ -249,21 +211,5 @@ impl<E: Environment> Core<E> {
         self.calls.jobs = Jobs::default();
         self.remove_barrier();
         gate.withheld.iter().flatten().for_each(|unsent| self.calls.withdraw(unsent.call));
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_stopped_clock_runs_only_within_an_event_and_after_its_limit() {
-        let mut clock = StoppedClock { since_ns: 100, until_ns: 800, reading_ns: 5100 };
-        for (event_ns, real_ns, expected) in
-            [(300, 5300, 5100), (300, 5307, 5107), (800, 5800, 5107), (900, 5900, 5200)]
-        {
-            clock = clock.at(event_ns, real_ns);
-            assert_eq!(clock.reading_ns, expected);
-        }
     }
 }

@@ -10,7 +10,7 @@ use wasmtime::{Result, bail, ensure, format_err};
 use super::super::calls::{self, CallKind};
 use super::super::disk::{Disk, Overlay};
 use super::super::{DropCause, DroppedReply, Environment, is_declaration};
-use super::{Core, Deferral, Staged, VirtualWorld};
+use super::{Core, Staged, VirtualWorld};
 use crate::guest::{
     Assertion, Change, DiskError, Entries, Failure, Host, Level, Origin, Store, Surroundings,
 };
@@ -136,8 +136,8 @@ impl<E: Environment> Host for Core<E> {
     }
 
     fn disk_read(&mut self, key: &[u8]) -> Result<Result<Option<Vec<u8>>, DiskError>> {
-        if let Some(value) = self.scratch_disk.as_ref().and_then(|disk| disk.values.get(key)) {
-            return Ok(Ok(value.clone()));
+        if let Some(disk) = self.scratch_disk.as_ref().filter(|it| it.is_whole || it.values.contains_key(key)) {
+            return Ok(Ok(disk.values.get(key).cloned().flatten()));
         }
         let (disk, staged) = self.disk()?;
         Ok(match staged {
@@ -152,6 +152,9 @@ impl<E: Environment> Host for Core<E> {
         end: Option<&[u8]>,
         limit: usize,
     ) -> Result<Result<Entries, DiskError>> {
+        if let Some(disk) = self.scratch_disk.as_ref().filter(|disk| disk.is_whole) {
+            return Ok(Ok(disk.scan(Entries::default(), start, end, limit)));
+        }
         let written = self.scratch_disk.as_ref().map_or(0, |disk| disk.values.len());
         let (memory_limit, unchanged) = (self.memory_limit, Overlay::default());
         let (disk, staged) = self.disk()?;
@@ -177,6 +180,7 @@ impl<E: Environment> Host for Core<E> {
         }
         if self.staged.is_none() {
             self.store_format();
+            self.note_writes(&changes);
         }
         Ok(match self.disk()? {
             (disk, Some(staged)) => staged.overlay.write(disk.contents(), changes),
@@ -215,12 +219,7 @@ impl<E: Environment> Host for Core<E> {
 
 impl<E: Environment> Surroundings for Core<E> {
     fn now_ns(&mut self) -> u64 {
-        let now_ns = self.world.map_or_else(|| self.environment.now_ns(), |world| world.now_ns);
-        let Some(Deferral::ByClock(clock)) = &mut self.gate.deferral else { return now_ns };
-        if !self.is_inspecting {
-            *clock = clock.at(self.now_ns, now_ns);
-        }
-        clock.reading_ns
+        self.world.map_or_else(|| self.environment.now_ns(), |world| world.now_ns)
     }
 
     fn wall_clock_ns(&mut self) -> u64 {

@@ -25,6 +25,8 @@ pub(in crate::node) type Values = BTreeMap<Vec<u8>, Option<Vec<u8>>>;
 #[derive(Default)]
 pub(in crate::node) struct ScratchDisk {
     pub values: Values,
+    /// Whether the real disk is hidden.
+    pub is_whole: bool,
     /// The writes in order. The search for lost work drains this log to compare two instances.
     pub log: Vec<Change>,
 }

@@ -15,7 +15,7 @@ use glomers_protocol::json::SyntaxError;
 use glomers_protocol::{ErrorCode, MsgId, Stamp, is_client};
 use smol_str::SmolStr;
 
-pub(super) use self::gate::{Barrier, Deferral, Gate, StoppedClock, Withholding};
+pub(super) use self::gate::{Barrier, Gate, Withholding};
 pub(super) use self::isolation::{ScratchDisk, Values, VirtualWorld};
 use self::staging::Staged;
 use super::calls::{self, Calls, Replies};
@@ -29,8 +29,7 @@ use crate::guest::{Level, Origin};
 /// out.
 const MAX_REQUESTS: usize = 1 << 20;
 
-/// How many expired request IDs are kept, to distinguish a late reply from a duplicate. This affects only the
-/// wording of a warning.
+/// How many IDs of expired requests are kept, and how many of abandoned ones.
 const MAX_REMEMBERED_IDS: usize = 1 << 12;
 
 /// The state that the guest's imports can access.
@@ -49,6 +48,8 @@ pub(super) struct Core<E> {
     request_timeout_ns: Option<u64>,
     /// The IDs of expired client requests that the guest has not replied to since.
     expired: BTreeSet<u64>,
+    /// The highest ID that was dropped from `expired`. Any request up to it may still be unanswered.
+    last_forgotten: u64,
     /// The number of dropped replies for each cause.
     pub dropped: BTreeMap<DropCause, u64>,
     /// How many of the replies that came too late were not errors.
@@ -82,8 +83,12 @@ pub(super) struct Core<E> {
     pub(super) scratch_disk: Option<ScratchDisk>,
     /// Replaces the real clocks and random numbers while a temporary instance runs.
     pub(super) world: Option<VirtualWorld>,
-    /// If set, these replace the timeouts of a temporary instance that runs ahead.
-    pub(super) known_replies: Option<Box<Replies>>,
+    /// The recent replies, which are kept only for a plugin with protected jobs.
+    pub(super) replies: Replies,
+    /// Whether those replace the timeouts of a temporary instance that runs ahead.
+    pub(super) uses_replies: bool,
+    /// If set, it collects the keys that the guest writes to the disk.
+    pub(super) written_keys: Option<BTreeSet<Vec<u8>>>,
     /// The requests that the host has failed because their handlers crashed.
     pub(super) abandoned: BTreeSet<u64>,
 }
@@ -91,7 +96,7 @@ pub(super) struct Core<E> {
 /// The guest's outstanding calls and timers, and the requests that it has yet to reply to.
 pub(super) struct Outstanding {
     pub(super) calls: Calls,
-    requests: Requests,
+    pub(super) requests: Requests,
 }
 
 impl<E: Environment> Core<E> {
@@ -110,6 +115,7 @@ impl<E: Environment> Core<E> {
             last_request_id: 0,
             request_timeout_ns: Some(nanos(request_timeout)).filter(|&timeout_ns| timeout_ns > 0),
             expired: BTreeSet::new(),
+            last_forgotten: 0,
             dropped: BTreeMap::new(),
             late_successes: 0,
             last_dropped: None,
@@ -127,7 +133,9 @@ impl<E: Environment> Core<E> {
             staged: None,
             scratch_disk: None,
             world: None,
-            known_replies: None,
+            replies: Replies::default(),
+            uses_replies: false,
+            written_keys: None,
             abandoned: BTreeSet::new(),
         }
     }
@@ -170,7 +178,7 @@ impl<E: Environment> Core<E> {
         let (number, request) = self.requests.pop_client_request_until(self.expired_until_ns()?)?;
         self.expired.insert(number);
         if self.expired.len() > MAX_REMEMBERED_IDS {
-            self.expired.pop_first();
+            self.last_forgotten = self.last_forgotten.max(self.expired.pop_first().unwrap_or(0));
         }
         let waited = Duration::from_nanos(self.now_ns - request.arrived_ns);
         let text = format!("a request from {} expired after {waited:?} without a reply", request.src);
@@ -203,7 +211,7 @@ impl<E: Environment> Core<E> {
     }
 
     /// Replies with error 13 to each of these requests that has not expired.
-    fn fail_requests(&mut self, requests: &Requests, reason: &str) {
+    pub(super) fn fail_requests(&mut self, requests: &Requests, reason: &str) {
         let body = calls::error_body(ErrorCode::CRASH.0, reason);
         requests.iter().for_each(|request| self.post_error(request, &body));
     }
@@ -234,7 +242,7 @@ impl<E: Environment> Core<E> {
 
     /// Fails an open request whose handler has crashed. A later reply to it is dropped without a warning.
     pub(super) fn abandon_request(&mut self, request: u64) {
-        self.abandoned.extend(self.requests.get(request).map(|_| request));
+        self.abandoned.extend(self.is_unanswered(request).then_some(request));
         if self.abandoned.len() > MAX_REMEMBERED_IDS {
             self.abandoned.pop_first();
         }
@@ -253,6 +261,7 @@ impl<E: Environment> Core<E> {
     pub(super) fn is_unanswered(&self, request: u64) -> bool {
         self.requests.get(request).is_some()
             || self.expired.contains(&request)
+            || (1..=self.last_forgotten).contains(&request)
             || self.abandoned.contains(&request)
     }
 
@@ -273,12 +282,6 @@ impl<E: Environment> Core<E> {
         self.answered.clear();
         self.calls.restore(outstanding.calls);
         self.requests = outstanding.requests;
-    }
-
-    /// Fails the pending requests when no guest can take them over. Returns their number.
-    pub(super) fn abandon(&mut self, outstanding: &Outstanding, reason: &str) -> usize {
-        self.fail_requests(&outstanding.requests, reason);
-        outstanding.requests.len()
     }
 
     /// Prepares for a call of `inspect.state`.

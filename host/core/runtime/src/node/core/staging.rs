@@ -5,6 +5,9 @@ use super::super::Environment;
 use super::super::disk::{Change, Overlay};
 use super::{Core, Values};
 
+/// Beyond this many keys, a check of the whole disk costs little more than one of those keys.
+const MAX_WRITTEN_KEYS: usize = 1 << 16;
+
 /// The writes and the syncs that the disk has not seen. Dropping them leaves the disk as it was.
 #[derive(Clone, Default)]
 pub(in crate::node) struct Staged {
@@ -20,13 +23,20 @@ impl<E: Environment> Core<E> {
         self.staged = Some(Staged::default());
     }
 
-    /// Stages only these values, so that a copy reads another disk. The caller must drop them afterwards.
-    pub(in crate::node) fn stage(&mut self, values: Values) -> Option<()> {
+    /// Only these values as staged writes, so that a copy can read another disk.
+    pub(in crate::node) fn staged_with(&mut self, values: Values) -> Option<Staged> {
         let changes = values.into_iter().map(|(key, value)| Change { key, value }).collect();
         let mut overlay = Overlay::default();
         overlay.write(self.environment.disk(&self.id).ok()?.contents(), changes).ok()?;
-        self.staged = Some(Staged { overlay, syncs: Vec::new() });
-        Some(())
+        Some(Staged { overlay, syncs: Vec::new() })
+    }
+
+    /// Adds to [`Core::written_keys`].
+    pub(super) fn note_writes(&mut self, changes: &[Change]) {
+        self.written_keys.take_if(|keys| {
+            keys.extend(changes.iter().map(|change| change.key.clone()));
+            keys.len() > MAX_WRITTEN_KEYS
+        });
     }
 
     /// Writes the staged changes as one atomic batch, and starts their syncs. Returns whether there were any
@@ -40,6 +50,7 @@ impl<E: Environment> Core<E> {
         }
         if has_changes {
             self.store_format();
+            self.note_writes(&changes);
         }
         let disk = self.environment.disk(&self.id).expect("the staged imports have opened the disk");
         if has_changes {

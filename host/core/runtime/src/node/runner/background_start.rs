@@ -20,9 +20,7 @@ impl<E: Environment> Runner<E> {
             (self.plugin.clone(), self.node_ids.clone(), self.settings.clone());
         let Recorder { core, tape } = self.guest.host();
         let (id, tape) = (core.id.clone(), tape.as_ref()?);
-        let mut tape = Box::new(tape.without(std::slice::from_ref(
-            &(recording.imports.first()?.start..recording.imports.last()?.end),
-        )));
+        let mut tape = Box::new(tape.until(recording.imports.first()?.start));
         let (sender, receiver) = channel();
         let start = move || {
             tape.begin_replay(0);

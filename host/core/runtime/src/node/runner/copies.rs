@@ -1,12 +1,11 @@
 //! Runs temporary instances: a copy of the running one, or a new one with a given state. All of their effects
 //! on the node are discarded.
 
-use std::time::Duration;
-
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::startup::{Startup, Step};
+use super::subprocess::CopyError;
 use super::{CopyMethod, Runner};
 use crate::guest::{Guest, Plugin, Saved};
 use crate::node::Environment;
@@ -18,6 +17,15 @@ use crate::node::recorder::{Guide, Recorder, Tape};
 pub(in crate::node) const INIT_AHEAD_NS: u64 = 3_723_456_789_012;
 
 pub(in crate::node) type Instance<E> = Guest<Recorder<E>>;
+
+/// Why a copy of the running instance has no result.
+#[derive(Debug, PartialEq, Eq)]
+pub(in crate::node) enum NoCopy {
+    /// The node can neither fork nor replay.
+    Impossible,
+    /// The guest has hung, or the system has failed the copy; see [`Runner::failure`].
+    Ended,
+}
 
 /// The state of an instance, if it returns one.
 pub fn snapshot<E: Environment>(instance: &mut Instance<E>) -> Option<Saved> {
@@ -99,6 +107,15 @@ impl<E: Environment> Runner<E> {
         inspect: impl FnOnce(&mut Instance<E>) -> Option<T>,
     ) -> Option<T> {
         let world = self.core().present().after(INIT_AHEAD_NS);
+        self.with_fresh_in(plugin, world, inspect)
+    }
+
+    pub fn with_fresh_in<T>(
+        &mut self,
+        plugin: &Plugin,
+        world: VirtualWorld,
+        inspect: impl FnOnce(&mut Instance<E>) -> Option<T>,
+    ) -> Option<T> {
         self.with_instance(plugin, world, |runner, instance| {
             instance.host().tape.as_mut()?.hides_disk = true;
             runner.run_step(instance, &Step::Init, None).ok().and_then(|()| inspect(instance))
@@ -106,8 +123,7 @@ impl<E: Environment> Runner<E> {
     }
 
     /// Loads `saved` into a temporary instance of `plugin`, and returns its state before the start hook runs.
-    pub fn restored_state(&mut self, plugin: &Plugin, saved: &Saved, with_init: bool) -> Option<Saved> {
-        let world = self.core().present();
+    pub fn restored_state(&mut self, plugin: &Plugin, saved: &Saved, with_init: bool, world: VirtualWorld) -> Option<Saved> {
         self.with_instance(plugin, world, |runner, instance| {
             runner.restore(instance, saved, &mut Startup::new(with_init)).ok()?;
             snapshot(instance)
@@ -133,31 +149,31 @@ impl<E: Environment> Runner<E> {
         self.with_replica(replica, world, snapshot)
     }
 
-    /// Calls `run` with a copy of the running instance. Returns `None` if the node can neither fork nor
-    /// replay.
+    /// Calls `run` with a copy of the running instance, and waits for its result.
     pub fn with_running_copy<T: Serialize + DeserializeOwned>(
         &mut self,
         world: VirtualWorld,
         run: impl Fn(&mut Instance<E>) -> T,
-    ) -> Option<T> {
-        if !matches!(self.copy_method, CopyMethod::Subprocess(_)) {
-            return self.replica().ok().map(|replica| self.with_replica(replica, world, run).0);
-        }
-        self.in_subprocess(|runner, cpu_timer| {
-            runner.guest.cpu_timer = Some(cpu_timer);
-            runner.isolated(world, |runner| run(&mut runner.guest))
-        })
-    }
-
-    /// Runs `task` in a copy of the process, and waits for its result. The task gets a [`Guest::cpu_timer`].
-    pub fn in_subprocess<T: Serialize + DeserializeOwned>(
-        &mut self,
-        mut task: impl FnMut(&mut Self, fn(Duration)) -> T,
-    ) -> Option<T> {
-        let CopyMethod::Subprocess(subprocess) = self.copy_method else { return None };
+    ) -> Result<T, NoCopy> {
+        let CopyMethod::Subprocess(subprocess) = self.copy_method else {
+            let replica = self.replica().map_err(|_| NoCopy::Impossible)?;
+            return Ok(self.with_replica(replica, world, run).0);
+        };
         // Allow one event timeout for the copy's events, and one for `save`.
         let timeout = self.guest.limits().event_timeout.saturating_mul(2);
-        let mut task = |cpu_timer| serde_json::to_vec(&task(self, cpu_timer)).unwrap_or_default();
-        serde_json::from_slice(&(subprocess.run)(&mut task, timeout).ok()?).ok()
+        let mut task = |cpu_timer| {
+            self.guest.cpu_timer = Some(cpu_timer);
+            let result = self.isolated(world, |runner| run(&mut runner.guest));
+            serde_json::to_vec(&self.failure().map_or(Ok(result), Err)).unwrap_or_default()
+        };
+        let result = match (subprocess.run)(&mut task, timeout) {
+            Ok(output) => serde_json::from_slice(&output).unwrap_or_else(|error| Err(error.to_string())),
+            Err(CopyError::System(reason)) => Err(reason),
+            Err(CopyError::TimeLimit) => return Err(NoCopy::Ended),
+        };
+        result.map_err(|reason| {
+            self.failed_copy = Some(reason);
+            NoCopy::Ended
+        })
     }
 }

@@ -6,11 +6,11 @@
 //!   to date.
 //! - A **copy** is a temporary instance without effects.
 
+pub(super) mod background;
 mod background_start;
 pub(super) mod copies;
 mod disk_format;
 pub(super) mod observer;
-mod omission;
 pub(super) mod recorded_outcomes;
 pub(super) mod recording;
 pub(super) mod standby;
@@ -26,6 +26,7 @@ use self::startup::{InitCalls, Step};
 use self::subprocess::Subprocess;
 use super::{Core, Environment, Recorder};
 use crate::guest::{Guest, Level, Limits, Origin, Plugin, Trap};
+use crate::sandbox::shortage::Watch;
 
 /// How a node copies its guest, for example to survive a trap in `save`.
 #[derive(Clone, Copy, Debug)]
@@ -54,6 +55,15 @@ pub(super) struct Runner<E: Environment> {
     pub recording: Option<Box<Recording>>,
     pub standby: Standby<E>,
     observer: Option<Box<Observer<E>>>,
+    /// Whether the node has received `init`.
+    pub has_started: bool,
+    /// When the node last stopped serving for a swap or a crash, on the environment's clock.
+    pub paused_ns: u64,
+    /// Whether this is a forked copy that runs beside its node.
+    is_in_background: bool,
+    /// The failures of the system since [`Runner::forget_failures`]: of a copy, and of an allocation.
+    failed_copy: Option<String>,
+    shortage: Watch,
 }
 
 impl<E: Environment> Runner<E> {
@@ -77,6 +87,11 @@ impl<E: Environment> Runner<E> {
             recording: is_recorded.then(|| Box::new(Recording::new(None, vec![Step::Init]))),
             standby: Standby::default(),
             observer: None,
+            has_started: false,
+            paused_ns: u64::MAX,
+            is_in_background: false,
+            failed_copy: None,
+            shortage: Watch::start(),
         })
     }
 
@@ -106,6 +121,30 @@ impl<E: Environment> Runner<E> {
 
     pub fn runs(&self, plugin: &Plugin) -> bool {
         self.plugin.digest == plugin.digest
+    }
+
+    /// Whether a check can run in a forked copy beside the node.
+    pub fn can_fork(&self) -> bool {
+        matches!(self.copy_method, CopyMethod::Subprocess(_)) && !self.is_in_background
+    }
+
+    pub fn forget_failures(&mut self) {
+        (self.failed_copy, self.shortage) = (None, Watch::start());
+    }
+
+    /// Why the system has failed a copy or an instance since [`Runner::forget_failures`], if it has. A check
+    /// that has used either is worthless then, whatever its result.
+    pub fn failure(&self) -> Option<String> {
+        self.failed_copy.clone().or_else(|| self.shortage.refusal())
+    }
+
+    pub fn begin_pause(&mut self) {
+        self.paused_ns = self.core().environment.now_ns();
+    }
+
+    /// The time since [`Runner::begin_pause`]. It is zero in a simulation.
+    pub fn pause_ns(&mut self) -> u64 {
+        self.core().environment.now_ns().saturating_sub(self.paused_ns)
     }
 
     /// The node's position in `node_ids`.

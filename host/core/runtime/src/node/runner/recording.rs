@@ -38,12 +38,6 @@ pub(in crate::node) struct Recording {
     pub observer_number: u64,
 }
 
-/// Whether a recording can take more events.
-pub(in crate::node) enum Capacity {
-    Available,
-    Exhausted,
-}
-
 impl Recording {
     pub fn new(start: Option<Arc<Saved>>, steps: Vec<Step>) -> Recording {
         Recording { start, steps, ..Recording::default() }
@@ -54,38 +48,12 @@ impl Recording {
     pub fn size(&self) -> u64 {
         (self.work_ns / 1_000_000_000).max(self.input_bytes as u64 / (2 << 20))
     }
-
-    /// A copy of this recording and its tape, with only the events for which `is_kept` is true.
-    pub fn without(&self, tape: &Tape, is_kept: &[bool]) -> (Recording, Tape) {
-        let mut copy = Recording {
-            start: self.start.clone(),
-            steps: self.steps.clone(),
-            events: Vec::new(),
-            imports: Vec::new(),
-            observer_number: 0,
-            ..*self
-        };
-        let (mut omitted, mut shift) = (Vec::new(), 0);
-        for ((event, imports), is_kept) in self.events.iter().zip(&self.imports).zip(is_kept) {
-            if *is_kept {
-                copy.events.push(event.clone());
-                copy.imports.push(imports.start - shift..imports.end - shift);
-            } else {
-                copy.inputs -= 1;
-                shift += imports.len();
-                omitted.push(imports.clone());
-            }
-        }
-        (copy, tape.without(&omitted))
-    }
 }
 
 impl<E: Environment> Runner<E> {
-    /// Records an event that the guest has handled, if there is a recording.
-    pub fn append(&mut self, event: Event<'_>) -> Capacity {
-        let (Some(recording), Some(tape)) = (&mut self.recording, &mut self.guest.host().tape) else {
-            return Capacity::Available;
-        };
+    /// Records an event that the guest has handled, if there is a recording. One that is full ends.
+    pub fn record(&mut self, event: Event<'_>) {
+        let (Some(recording), Some(tape)) = (&mut self.recording, &mut self.guest.host().tape) else { return };
         recording.imports.push(tape.commit());
         let is_input = event.is_input();
         if !matches!(event, Event::Inspect) {
@@ -95,8 +63,9 @@ impl<E: Environment> Runner<E> {
         recording.inputs += usize::from(is_input);
         recording.events.push(event.into_owned());
         let all_bytes = tape.bytes + size_of_val(&recording.events[..]);
-        let is_full = recording.input_bytes > MAX_BYTES || all_bytes > MAX_BYTES_WITH_INSPECTIONS;
-        if is_full { Capacity::Exhausted } else { Capacity::Available }
+        if recording.input_bytes > MAX_BYTES || all_bytes > MAX_BYTES_WITH_INSPECTIONS {
+            self.stop_recording();
+        }
     }
 
     /// Stops recording, unless the node needs the recording to survive a failed `save`.
@@ -107,14 +76,9 @@ impl<E: Environment> Runner<E> {
         }
     }
 
-    pub fn stop_recording(&mut self) {
+    fn stop_recording(&mut self) {
         self.standby = Standby::default();
         (self.recording, self.guest.host().tape) = (None, None);
-    }
-
-    /// See [`Recording::size`].
-    pub fn recording_size(&self) -> Option<u64> {
-        self.recording.as_deref().map(Recording::size)
     }
 
     /// Undoes the effects of the event that began at `mark` and trapped.
@@ -124,12 +88,6 @@ impl<E: Environment> Runner<E> {
         let tape = host.tape.as_mut().ok_or("its events were not recorded")?;
         host.core.undo(std::mem::take(&mut tape.undo));
         Ok(())
-    }
-
-    /// Replaces the instance that has trapped with one in the state before the event that began at `mark`.
-    pub fn restore_instance(&mut self, mark: Mark) -> Result<(), String> {
-        self.undo_event(mark)?;
-        self.replay()
     }
 
     /// Replaces the instance with a new one that has repeated all recorded events.
@@ -150,6 +108,8 @@ impl<E: Environment> Runner<E> {
     /// imports.
     pub fn replica_in(&mut self, plugin: &Plugin) -> Result<Guest<Recorder<E>>, String> {
         let running = std::mem::replace(&mut self.plugin, plugin.clone());
+        // The standby is an instance of the running version.
+        self.standby = Standby::default();
         let replica = self.replica();
         self.plugin = running;
         replica

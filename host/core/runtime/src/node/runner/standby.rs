@@ -26,13 +26,6 @@ const STEP_NS: u64 = 50_000;
 /// The speed of a standby that is behind, relative to the running instance.
 const CATCH_UP_PERCENT: u64 = 125;
 
-/// The time in the guest between two searches for omissible handlers, for each event and wakeup that a search
-/// visits. It limits the searches to a small share of the node's time.
-const SEARCH_INTERVAL_NS: u64 = 500;
-
-/// It stays behind a handler that a crash could omit, but only for this much time in the guest.
-const MAX_LAG_NS: u64 = 2_000_000_000;
-
 /// An instance that has repeated the beginning of the recording.
 pub(in crate::node) struct Replica<E> {
     pub guest: Guest<Recorder<E>>,
@@ -47,10 +40,8 @@ pub(in crate::node) struct Standby<E> {
     /// Set while another thread starts the replica.
     pub(super) starting: Option<Starting>,
     backlog: Backlog,
-    /// The number of events that it may replay, according to the last search for omissible handlers.
-    limit: usize,
-    /// The work of the recording at which the next search is due.
-    next_search_ns: u64,
+    /// The work of the recording at which it starts.
+    start_ns: u64,
     has_failed: bool,
 }
 
@@ -62,15 +53,8 @@ impl<E> Default for Standby<E> {
 
 impl<E> Standby<E> {
     pub fn after_pause(pause_ns: u64) -> Self {
-        let next_search_ns = FIRST_STEP_NS.max(PAUSE_FACTOR * pause_ns);
-        Standby {
-            replica: None,
-            starting: None,
-            backlog: Backlog::default(),
-            limit: 0,
-            next_search_ns,
-            has_failed: false,
-        }
+        let start_ns = FIRST_STEP_NS.max(PAUSE_FACTOR * pause_ns);
+        Standby { replica: None, starting: None, backlog: Backlog::default(), start_ns, has_failed: false }
     }
 }
 
@@ -92,10 +76,6 @@ struct Backlog {
 }
 
 impl Backlog {
-    fn lag_ns(&self) -> u64 {
-        self.marks.front().map_or(0, |oldest| self.stepped_ns - oldest.work_ns)
-    }
-
     /// Adds the work up to `now`. Returns the index at which this step's replay ends, which is at most
     /// `limit`.
     fn step(&mut self, now: Mark, limit: usize) -> Option<usize> {
@@ -126,15 +106,7 @@ impl<E: Environment> Runner<E> {
             return;
         }
         let reached = self.standby.replica.as_ref().map_or(0, |replica| replica.events);
-        if reached >= self.standby.limit && now.work_ns >= self.standby.next_search_ns {
-            let may_wait = self.standby.backlog.lag_ns() < MAX_LAG_NS;
-            self.standby.limit = self.first_omissible(reached).filter(|_| may_wait).unwrap_or(now.events);
-            let visited = now.events - reached + self.core().calls.wakeups().len();
-            self.standby.next_search_ns = now.work_ns + visited as u64 * SEARCH_INTERVAL_NS;
-        }
-        // An omission shortens the recording.
-        let limit = self.standby.limit.min(now.events);
-        let limit = if limit > 0 && self.awaits_standby() { 0 } else { limit };
+        let limit = if now.work_ns < self.standby.start_ns || self.awaits_standby() { 0 } else { now.events };
         let end = self.standby.backlog.step(now, limit);
         let Some(end) = end.filter(|end| *end > reached) else { return };
         let began_ns = self.standby.replica.is_none().then(|| self.core().environment.now_ns());

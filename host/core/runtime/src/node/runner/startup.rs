@@ -61,12 +61,9 @@ pub(in crate::node) struct Startup {
     pub steps: Vec<Step>,
     /// Why the instance must be replaced by one that has not run `init`.
     pub init_problem: Option<String>,
-    /// The number of imports that the instance called in `init`.
-    init_imports: usize,
     /// A loss of state that the guest itself reported from `start`. The host cannot see it in the saved
     /// bytes.
     pub loss: Option<String>,
-    pub has_sent: bool,
     pub has_skipped_write: bool,
     /// The hashes of the instance's unconditional writes to services.
     pub writes: Vec<u64>,
@@ -103,13 +100,12 @@ impl<E: Environment> Runner<E> {
         let core = &mut instance.host().core;
         let (mark, disk) = (core.outbox.mark(), core.scratch_disk.replace(ScratchDisk::default()));
         let prepared = self.prepare(instance, saved, startup);
-        let Recorder { core, tape } = instance.host();
+        let core = &mut instance.host().core;
         core.outbox.rewind(mark);
         let dropped = std::mem::replace(&mut core.scratch_disk, disk).unwrap_or_default().log;
         if core.is_conversion(&dropped) {
             startup.loss = Some(DROPPED_CONVERSION.to_owned());
         }
-        startup.init_imports = tape.as_ref().map_or(0, |tape| tape.imports.len());
         let restored = prepared.and_then(|()| self.take_step(instance, Step::Restore, saved, startup));
         startup.init_problem = restored.clone().err().filter(|_| startup.with_init);
         restored
@@ -177,10 +173,8 @@ impl<E: Environment> Runner<E> {
                 startup,
             )?;
         }
-        let Recorder { core, tape } = instance.host();
+        let core = &mut instance.host().core;
         startup.writes = withheld_writes(core).map(|(_, digest)| digest).collect();
-        startup.has_sent =
-            tape.iter().flat_map(|tape| &tape.imports[startup.init_imports..]).any(|it| it.kind.is_effect());
         core.send_withheld();
         Ok(())
     }

@@ -13,13 +13,22 @@ pub type BackgroundTask<'a> = &'a mut dyn FnMut() -> Vec<u8>;
 /// Lets the guests in a copy check their time limits. A signal handler may call it.
 pub type Tick = Box<dyn Fn() + Send + Sync>;
 
+/// Why a copy has returned nothing.
+#[derive(Debug)]
+pub enum CopyError {
+    /// Its guest has used up the CPU time.
+    TimeLimit,
+    /// The system has not started the copy, or has ended it. That is not the plugin's fault.
+    System(String),
+}
+
 /// The ways in which a driver runs work outside the node's thread.
 #[derive(Clone, Copy, Debug)]
 pub struct Subprocess {
     /// Runs a task in a copy, for at most the given CPU time. Returns its output, or why there is none.
-    pub run: fn(Task<'_>, Duration) -> Result<Vec<u8>, String>,
+    pub run: fn(Task<'_>, Duration) -> Result<Vec<u8>, CopyError>,
     /// Makes a copy for a task that may take the given wall time. The copy calls the tick every 20 ms.
-    pub spawn: fn(BackgroundTask<'_>, Tick, Duration) -> Option<Box<dyn Child>>,
+    pub spawn: fn(BackgroundTask<'_>, Tick, Duration) -> Result<Box<dyn Child>, String>,
     /// Runs a task on another thread of this process, or drops it.
     pub thread: fn(Box<dyn FnOnce() + Send>),
 }

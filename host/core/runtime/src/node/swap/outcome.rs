@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use serde::{Deserialize, Serialize};
+
 use crate::guest::Trap;
 
 const NANOS_PER_MILLI: u64 = 1_000_000;
@@ -21,8 +23,8 @@ pub enum Otherwise {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct SwapOptions {
-    /// Abandon the work that does not end in time, and accept the loss of state for which this version was
-    /// last refused. Another loss of state still refuses the swap, so that the operator sees it first.
+    /// Abandon the work that does not end in time, and accept the loss of data for which this version was
+    /// last refused. Another loss of data still refuses the swap, so that the operator sees it first.
     pub is_forced: bool,
     /// Only report whether the swap would succeed.
     pub is_check: bool,
@@ -58,7 +60,7 @@ pub enum SwapEvent {
     Swapped {
         /// The log's description of the swap.
         text: String,
-        /// Describes damage that the operator has accepted, or a reason to doubt that the state is complete.
+        /// Describes the losses that force has accepted, or the crashed task that a corrected version has dropped.
         warning: Option<String>,
     },
     /// The old version keeps running, for this reason. A swap that waits for work stays pending, and can
@@ -96,7 +98,7 @@ pub struct Swapped {
 }
 
 /// What a swap did with the plugin's state.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Handover {
     /// There was no state, because the node had not been initialised.
     Nothing,

@@ -2,25 +2,31 @@
 //! `wit/node.wit`).
 //!
 //! The host compares values and reads no source. A constant, a lock that is free, and a variable that `load`
-//! or the start hook rebuilds therefore cause no warning.
+//! or the start hook rebuilds therefore refuse no swap.
 
 use glomers_protocol::excerpt;
 use serde::Deserialize;
 
-use super::state_warnings;
-use crate::guest::{Plugin, Trap};
+use crate::node::Environment;
 use crate::node::runner::Runner;
-use crate::node::runner::copies::Instance;
-use crate::node::runner::startup::{Startup, Step};
-use crate::node::swap::saving::{self, SaveOutcome};
-use crate::node::{Environment, Event, Node};
 use crate::sandbox::Toolchain;
 
-/// The longest list of names in a warning.
+/// The longest list of names in a refusal.
 const MAX_LIST_CHARS: usize = 600;
 
 /// The number of variables that are compared, since the comparison takes quadratic time.
 const MAX_VARIABLES: usize = 2000;
+
+const MAX_WARNINGS: usize = 16;
+const MAX_WARNING_CHARS: usize = 2000;
+
+/// The errors of the Go, JavaScript and Python SDKs if a plugin declares no state. These SDKs export
+/// `migrate` regardless, and the interface has no other way to report that.
+const NO_STATE: [&str; 3] = [
+    "the plugin does not call Node.Migrate",
+    "the plugin does not call node.migrate",
+    "the plugin has no node.on_save",
+];
 
 #[derive(Deserialize)]
 struct Variable {
@@ -33,64 +39,43 @@ struct Variable {
     now: String,
 }
 
-/// Asks a successor that has just started for its variables, if it can list them.
-pub(super) fn report<E: Environment>(
-    successor: &mut Instance<E>,
-    startup: &mut Startup,
-) -> Result<Option<String>, String> {
-    let report =
-        successor.variables().map_err(|trap| format!("the new plugin crashed while taking over: {trap}"))?;
-    Ok(report.inspect(|_| startup.steps.push(Step::Event(Event::ListVariables))))
-}
-
-/// Compares the running guest's variables with a successor's report. Call it only when the swap is
-/// certain, because the guest's answer is not recorded, and may trap.
-pub(super) fn reset_variables<E: Environment>(runner: &mut Runner<E>, successor: &str) -> Option<String> {
-    let toolchain = runner.plugin.toolchain;
-    if successor == "[]" && toolchain != Toolchain::Go {
-        return None;
-    }
+/// Saves the guest's state, and describes what a swap would lose. The guest must not run afterwards, because
+/// these calls are not recorded, and may trap.
+pub fn final_warnings<E: Environment>(runner: &mut Runner<E>) -> Vec<String> {
+    let unsavable = |reason: &str| vec![format!("a hot swap would fail: {}", excerpt(reason, MAX_WARNING_CHARS))];
     let world = runner.core().present();
-    let old = runner.isolated(world, |runner| runner.guest.variables()).ok()??;
-    losses("the swap reset", toolchain, &old, successor)
+    runner.isolated(world, |runner| match runner.guest.snapshot() {
+        Ok(Ok(_)) => warnings(&runner.guest.variables().ok().flatten().unwrap_or_default()),
+        Ok(Err(reason)) if NO_STATE.iter().any(|text| reason.contains(text)) => Vec::new(),
+        Ok(Err(reason)) => unsavable(&reason),
+        Err(trap) => unsavable(&format!("`save` crashed: {}", trap.reason)),
+    })
 }
 
-/// Names the variables that a swap to `plugin` would reset, for a check or a refusal. The guest keeps
-/// running.
-pub fn foresee<E: Environment>(
-    node: &mut Node<E>,
-    plugin: &Plugin,
-    save: &SaveOutcome,
-) -> Result<Option<String>, Trap> {
-    let (SaveOutcome::Saved(saved), true) = (save, node.runner.plugin.lists_variables()) else {
-        return Ok(None);
-    };
-    let old =
-        saving::list(node, Event::ListVariables, |guest| guest.variables().map(Vec::from_iter))?.concat();
-    let toolchain = node.runner.plugin.toolchain;
-    if split_values(toolchain, &old).is_empty()
-        && parse(&old).iter().all(|variable| variable.started.as_ref() == Some(&variable.now))
-    {
-        return Ok(None);
+/// The warnings in a result of `variables.report`.
+fn warnings(report: &str) -> Vec<String> {
+    #[derive(Deserialize)]
+    struct Entry {
+        warning: Option<String>,
     }
-    let world = node.core().present();
-    let new = node.runner.with_reloaded(plugin, saved, world, |copy| copy.variables().ok()?).flatten();
-    Ok(new.and_then(|new| losses("the swap would reset", toolchain, &old, &new)))
+    let entries: Vec<Entry> = serde_json::from_str(report).unwrap_or_default();
+    let warnings = entries.into_iter().filter_map(|entry| entry.warning).take(MAX_WARNINGS);
+    warnings.map(|text| excerpt(&text, MAX_WARNING_CHARS)).collect()
 }
 
-/// The warnings of a Go plugin. Other SDKs mark such values in the saved state, so their successor decides
-/// whether anything is lost.
-fn split_values(toolchain: Toolchain, report: &str) -> Vec<String> {
-    if toolchain == Toolchain::Go { state_warnings::in_report(report) } else { Vec::new() }
-}
-
-/// Compares two reports. `toolchain` built the old plugin, and `lead` introduces the reset variables.
-fn losses(lead: &str, toolchain: Toolchain, old: &str, new: &str) -> Option<String> {
-    // A successor with the same warning has joined the value again.
-    let joined = split_values(toolchain, new);
-    let split = split_values(toolchain, old).into_iter().filter(|warning| !joined.contains(warning));
-    let reset = describe(old, new).map(|text| format!("{lead} {text}"));
-    reset.into_iter().chain(split).reduce(|one, other| format!("{one}; {other}"))
+/// Compares the reports of the running guest and its successor. `toolchain` built the former, and `new_fields`
+/// lists the fields that the latter's state has gained.
+pub(super) fn losses(
+    toolchain: Toolchain,
+    old: &str,
+    new: &str,
+    new_fields: impl Fn() -> Vec<String>,
+) -> Option<String> {
+    // Other SDKs than Go's mark a shared value in the saved state, so their successor decides what is lost. In
+    // Go, a successor with the same warning has joined the value again.
+    let joined = warnings(new);
+    let split = warnings(old).into_iter().filter(|it| toolchain == Toolchain::Go && !joined.contains(it));
+    describe(old, new, new_fields).into_iter().chain(split).reduce(|one, other| format!("{one}; {other}"))
 }
 
 fn parse(report: &str) -> Vec<Variable> {
@@ -99,29 +84,41 @@ fn parse(report: &str) -> Vec<Variable> {
     variables
 }
 
-/// Whether the old instance has changed a value that neither `load` nor the start hook has brought back.
-fn is_reset(old: &Variable, new: &Variable) -> bool {
-    let differs = |summary: &Option<String>| summary.as_ref().is_some_and(|summary| *summary != old.now);
-    // A variable that has moved into the declared state is an alias of it, and is not reset.
-    let has_alias = |summary: &Option<String>| summary.as_ref().is_some_and(|it| it.contains("@state"));
-    (&old.name, &old.file) == (&new.name, &new.file)
-        && (has_alias(&old.started) || !has_alias(&new.restored))
-        && differs(&old.started)
-        && new.prepared == new.restored
-        && differs(&new.restored)
-        && new.now != old.now
+impl Variable {
+    fn is(&self, other: &Variable) -> bool {
+        (&self.name, &self.file) == (&other.name, &other.file)
+    }
+
+    /// Whether neither `load` nor the start hook has given this variable the value of `old`.
+    fn lacks(&self, old: &Variable) -> bool {
+        self.prepared == self.restored && self.restored.as_ref().is_some_and(|it| *it != old.now) && self.now != old.now
+    }
 }
 
-fn describe(old: &str, new: &str) -> Option<String> {
+/// Whether a variable is an alias of a part of the declared state.
+fn has_alias(summary: &Option<String>) -> bool {
+    summary.as_ref().is_some_and(|it| it.contains("@state"))
+}
+
+fn describe(old: &str, new: &str, new_fields: impl Fn() -> Vec<String>) -> Option<String> {
     let [old, new] = [old, new].map(parse);
-    let reset = new.iter().filter(|new| old.iter().any(|old| is_reset(old, new)));
-    let names: Vec<_> =
-        reset.map(|Variable { name, file, line, .. }| format!("`{name}` ({file}:{line})")).collect();
+    let added = Vec::from_iter(new.iter().filter(|new| !old.iter().any(|old| old.is(new))));
+    let reset = |old: &Variable| match new.iter().find(|new| new.is(old)) {
+        Some(new) if has_alias(&old.started) || !has_alias(&new.restored) => new.lacks(old).then_some(new.line),
+        // The variable is gone. That is no loss, unless it lives on under another name or as a new field.
+        _ => {
+            let is_renamed = added.iter().any(|new| new.prepared == old.started && new.lacks(old))
+                && !added.iter().any(|new| new.now == old.now || new.prepared != new.restored);
+            (is_renamed || new_fields().iter().any(|it| it.eq_ignore_ascii_case(&old.name))).then_some(old.line)
+        }
+    };
+    let changed = old.iter().filter(|old| old.started.as_ref().is_some_and(|started| *started != old.now));
+    let names = Vec::from_iter(changed.filter_map(|it| Some(format!("`{}` ({}:{})", it.name, it.file, reset(it)?))));
     (!names.is_empty()).then(|| {
         format!(
-            "{}, which the state lacks. Move each such variable into the state, or mark it with the comment \
-             `glomers:cache`. If it holds the state or a part of it, change the state in place instead of \
-             assigning to the variable",
+            "the swap would reset {}, which the running version's state lacks. Keep each such variable in the \
+             state, or mark it with the comment `glomers:cache` if it may be reset. If it holds the state or a part \
+             of it, change the state in place instead of assigning to the variable",
             excerpt(&names.join(", "), MAX_LIST_CHARS)
         )
     })
@@ -136,9 +133,9 @@ mod tests {
     #[test]
     fn a_swap_repeats_only_the_warnings_of_go_that_the_successor_lacks() {
         let report = r#"[{"name":"","file":"","line":0,"started":"","now":"","warning":"shared"}]"#;
-        assert_eq!(losses("", Toolchain::Go, report, "[]").as_deref(), Some("shared"));
-        assert_eq!(losses("", Toolchain::Go, report, report), None);
-        assert_eq!(losses("", Toolchain::Interpreter, report, "[]"), None);
+        assert_eq!(losses(Toolchain::Go, report, "[]", Vec::new).as_deref(), Some("shared"));
+        assert_eq!(losses(Toolchain::Go, report, report, Vec::new), None);
+        assert_eq!(losses(Toolchain::Interpreter, report, "[]", Vec::new), None);
     }
 
     #[test]
@@ -156,8 +153,20 @@ mod tests {
             let old =
                 json!([{"name": "next", "file": "a.js", "line": 3, "started": started, "now": changed}]);
             let new = json!([{"name": "next", "file": "a.js", "line": 4, "prepared": prepared, "restored": restored, "now": now}]);
-            let warning = describe(&old.to_string(), &new.to_string());
+            let warning = describe(&old.to_string(), &new.to_string(), Vec::new);
             assert_eq!(warning.is_some_and(|text| text.contains("`next` (a.js:4)")), is_named, "{case}");
+        }
+    }
+
+    #[test]
+    fn a_variable_may_be_removed_but_not_renamed_or_moved_without_its_value() {
+        let old = json!([{"name": "next", "file": "a.js", "line": 3, "started": "0", "now": "7"}]).to_string();
+        let other = |restored| json!([{"name": "id", "file": "a.js", "line": 3, "prepared": "0", "restored": restored, "now": restored}]);
+        for row @ (new, field, is_named) in
+            &[(json!([]), "total", false), (json!([]), "Next", true), (other("0"), "total", true), (other("7"), "total", false)]
+        {
+            let loss = describe(&old, &new.to_string(), || vec![(*field).to_owned()]);
+            assert_eq!(loss.is_some(), *is_named, "{row:?}");
         }
     }
 }

@@ -1,291 +1,206 @@
-//! Decides whether a state arrived whole, by comparing it with the state that the new instance saves directly
-//! after `load`.
+//! Decides whether a state has arrived whole, by comparing it with the state that the successor saves after its
+//! start.
 //!
-//! A difference need not be a loss: `load` may advance a clock, or start background work that counts its
-//! messages. The outgoing version therefore loads its own state too, as a control. A difference that the
-//! control also shows is harmless unless it erases a value or resets it to its initial one. So is dropping a
-//! field that the outgoing version can restore, if the field is blank or the node returns to an earlier
-//! version.
+//! `load` may add fields, and drop one that holds nothing. The start hook may also advance a value, remove what
+//! has expired, and begin the work that is due. If `load` does such a thing in both versions, it counts as the
+//! hook's.
 
-use rustc_hash::{FxHashMap, FxHashSet};
+use rustc_hash::FxHashSet;
 
-use super::comparison::{CHANGES, Loss, losses};
-use super::{Criteria, Direction};
-use crate::guest::{Level, Plugin, Saved};
-use crate::node::environment::Environment;
+use super::plan::{Plan, Purpose, Source};
+use super::search::Search;
+use super::successor::Successor;
+use super::{conversion, first_tick, type_table};
+use crate::guest::Saved;
+use crate::node::Environment;
+use crate::node::core::VirtualWorld;
 use crate::node::runner::Runner;
+use crate::node::runner::copies::snapshot;
+use crate::node::swap::diff::{self, CHANGES, Defaults, is_permutation, list, lost, lost_paths};
+use crate::node::swap::lost_work::forecast::started_state;
+use crate::node::swap::refusal::{Data, Loss};
 
-/// The maximum number of differences that an error message lists.
-const MAX_NAMED: usize = 3;
+/// A time so early that nothing in a state has expired yet. It is not zero, because Go treats zero as a
+/// broken clock.
+const LONG_AGO: VirtualWorld = VirtualWorld { now_ns: 1, wall_clock_ns: 1_000_000_000, seed: 0 };
 
-const ADVICE: &str =
-    "Keep the old names and types, or increase the state's version and convert the old state";
+const ADVICE: &str = "Keep the old names and types, or increase the state's version and convert the old state";
 
-const BUSY: &str = "the plugin stays busy after `load`";
+const REPEATED_WRITE: &str = "the new plugin repeats a write of its `init` to a key-value service, which would \
+    overwrite later values. Write the key only if it is missing";
 
-/// How two states compare.
-pub(in crate::node::swap) enum Difference {
-    /// The second state contains all of the first.
-    None,
-    /// Both states are JSON, and the second lacks these parts.
-    Losses(Vec<Loss>),
-    /// At least one state is not JSON, and their bytes differ.
-    Bytes,
+/// Two states of one version, and how the second was made from the first.
+struct Pair<'a> {
+    plan: &'a Plan,
+    saved: &'a Saved,
+    started: &'a Saved,
+    with_init: bool,
 }
 
-impl Difference {
-    pub fn paths(&self) -> FxHashSet<&str> {
-        let Difference::Losses(losses) = self else { return FxHashSet::default() };
-        losses.iter().map(|loss| loss.path.as_str()).collect()
-    }
-}
-
-pub fn difference(before: &Saved, after: &Saved) -> Difference {
-    if before == after {
-        return Difference::None;
-    }
-    match losses(&before.bytes, &after.bytes) {
-        Some(losses) if losses.is_empty() => Difference::None,
-        Some(losses) => Difference::Losses(losses),
-        // A binary format may append new fields, so a state that extends the old bytes has lost nothing.
-        None if after.bytes.starts_with(&before.bytes) => Difference::None,
-        None => Difference::Bytes,
-    }
-}
-
-/// Whether a comparison of these states finds a difference, which it then refuses or excuses.
-pub fn differs(saved: &Saved, resaved: &Saved) -> bool {
-    saved.version == resaved.version
-        && match difference(saved, resaved) {
-            Difference::None => false,
-            Difference::Losses(_) => true,
-            Difference::Bytes => !is_permutation(&saved.bytes, &resaved.bytes),
-        }
-}
-
-/// The result of loading the state into the outgoing version. It shows which differences arise even without a
-/// change of version.
-struct Control {
-    /// How the outgoing version's state differs after `load`, or `None` if it could not load and save it.
-    difference: Option<Difference>,
-    /// The outgoing version's state after `init`.
-    initial: Option<Saved>,
-}
-
-type Reload<E> = dyn Fn(&mut Runner<E>, &Plugin, Option<&Saved>) -> Option<Saved>;
-
-/// The inputs for verifying the state of one handover.
-pub(in crate::node::swap) struct Verification<'a, E: Environment> {
-    pub incoming: &'a Plugin,
-    pub saved: &'a Saved,
-    /// Whether the new instance has sent or written something while it started.
-    pub has_sent: bool,
-    pub criteria: Criteria<'a>,
-    /// Returns what a temporary instance saves after it has loaded a state, or after `init`.
-    pub reload: &'a Reload<E>,
-    /// The paths whose changes are known to be harmless.
-    pub exempt: FxHashSet<String>,
-}
-
-/// Compares the state that the running version saved with the one that the incoming version saved after
-/// loading it, unless it was busy. Returns an error if the handover must be refused.
-pub fn verify<E: Environment>(
+pub(super) fn losses<E: Environment>(
     runner: &mut Runner<E>,
-    it: &Verification<'_, E>,
-    resaved: Option<&Saved>,
-) -> Result<(), String> {
-    if it.criteria.direction == Direction::Resume {
-        return Ok(());
+    plan: &Plan,
+    successor: &Successor<E>,
+    search: &mut Search,
+) -> Vec<Loss> {
+    let (Successor { startup, started, .. }, mut losses) = (successor, Vec::new());
+    let of_state = |text| Loss::Data(Data::State, text);
+    if plan.source == Source::Replay {
+        return Vec::from_iter((!is_replica(runner, plan, successor)).then(|| of_state("the replay differs".into())));
     }
-    let later = if resaved.is_none() { (it.reload)(runner, it.incoming, Some(it.saved)) } else { None };
-    match resaved.or(later.as_ref()) {
-        Some(resaved) => compare(runner, it, resaved)?,
-        // A rollback is automatic, so it must not proceed with an unverified state.
-        None if it.criteria.direction == Direction::Back => {
-            return Err(format!("the state cannot be verified, because {BUSY}"));
+    let Some(saved) = successor.loaded.as_deref() else { return losses };
+    losses.extend(startup.loss.clone().map(of_state));
+    let later = started.is_none().then(|| started_state(runner, &plan.plugin, saved)).flatten();
+    match started.as_ref().or(later.as_ref()) {
+        _ if successor.is_resuming => {}
+        None => losses.push(Loss::Unchecked("the state cannot be verified, because the plugin stays busy after `load`".into())),
+        Some(started) if started == saved => {}
+        Some(started) => {
+            losses.extend(type_table::unread(&saved.bytes, &started.bytes).map(of_state));
+            let mut pair = Pair { plan, saved, started, with_init: startup.with_init };
+            let converted = (saved.version != started.version).then(|| {
+                let world = runner.core().present();
+                let converted = runner.restored_state(&plan.plugin, saved, pair.with_init, world);
+                let converted = converted.unwrap_or_else(|| started.clone());
+                let loss = conversion::loss(runner, &plan.plugin, (saved, &converted), pair.with_init, world);
+                losses.extend(loss.map(|text| Loss::Data(Data::Conversion, text)));
+                converted
+            });
+            // After a conversion, only the changes of the start hook remain to be compared.
+            pair.saved = converted.as_ref().unwrap_or(saved);
+            losses.extend(pair.difference(runner, search).map(of_state));
         }
-        None => runner.log(Level::Info, &format!("the two states are not compared, because {BUSY}")),
     }
-    Ok(())
+    // A write that a new node would make too initializes a key. Those of this node's own `init` were skipped.
+    let is_repeated = !startup.writes.is_empty()
+        && runner.with_fresh(&plan.plugin, |instance| {
+            Some(instance.host().tape.as_ref()?.imports.iter().any(|it| startup.writes.contains(&it.arguments)))
+        }) == Some(true);
+    losses.extend(is_repeated.then(|| of_state(REPEATED_WRITE.to_owned())));
+    losses
 }
 
-fn compare<E: Environment>(
-    runner: &mut Runner<E>,
-    verification: &Verification<'_, E>,
-    resaved: &Saved,
-) -> Result<(), String> {
-    let Verification { incoming, saved, has_sent, criteria, reload, ref exempt } = *verification;
-    let difference = |after: &Saved| match difference(saved, after) {
-        Difference::Losses(found) => {
-            Difference::Losses(found.into_iter().filter(|loss| !exempt.contains(&loss.path)).collect())
-        }
-        other => other,
+/// Whether a successor that has replayed the recording has the running guest's state. If a guest declines to
+/// save, the recording's first state is compared instead.
+fn is_replica<E: Environment>(runner: &mut Runner<E>, plan: &Plan, successor: &Successor<E>) -> bool {
+    let is_kept = |before: &Saved, after: &Saved| {
+        let drops_only_blanks = |lost: Vec<diff::Loss>| lost.iter().all(|it| it.was_blank && it.is_dropped);
+        before == after
+            || before.version == after.version && diff::losses(&before.bytes, &after.bytes).is_some_and(drops_only_blanks)
     };
-    // A different format version means that the plugin has converted the state, so the two cannot be
-    // compared.
-    if resaved.version != saved.version {
-        return Ok(());
+    if let Some((before, after)) = successor.loaded.as_deref().zip(successor.started.as_ref()) {
+        return is_kept(before, after);
     }
-    let found = difference(resaved);
-    if matches!(found, Difference::None) {
-        return Ok(());
-    }
-    let outgoing = runner.plugin.clone();
-    let control = Control {
-        difference: reload(runner, &outgoing, Some(saved)).map(|control| difference(&control)),
-        initial: reload(runner, &outgoing, None),
-    };
-    let judge = |found: &Difference, after: &Saved| match found {
-        Difference::None => Ok(()),
-        Difference::Losses(found) => control.judge_losses(found, after, has_sent, criteria.direction),
-        Difference::Bytes => control.judge_bytes(saved, after),
-    };
-    // Dropping a field that the old version would restore is allowed only if the field is blank or
-    // changes anyway, or in a return to an earlier version. Otherwise a rename could reset a non-zero
-    // initial value, such as a balance, unnoticed.
-    let of_both = control.paths();
-    let is_dispensable = |loss: &Loss| loss.was_blank || of_both.contains(loss.path.as_str());
-    let may_drop_defaults = criteria.fallbacks.iter().any(|plugin| plugin.digest == incoming.digest)
-        || matches!(&found, Difference::Losses(found) if found.iter().all(is_dispensable));
-    let is_restorable = |again: Saved| judge(&difference(&again), &again).is_ok();
-    let verdict = judge(&found, resaved);
-    let may_retry = verdict.is_err() && may_drop_defaults;
-    if may_retry && reload(runner, &outgoing, Some(resaved)).is_some_and(is_restorable) {
-        return Ok(());
-    }
-    verdict
+    let first = runner.recording.as_ref().and_then(|recording| recording.start.clone());
+    first.is_some_and(|first| started_state(runner, &plan.plugin, &first).is_some_and(|it| is_kept(&first, &it)))
 }
 
-impl Control {
-    fn paths(&self) -> FxHashSet<&str> {
-        self.difference.as_ref().map(Difference::paths).unwrap_or_default()
-    }
+impl Pair<'_> {
+    /// Describes what the second state lacks, unless all of that is harmless.
+    fn difference<E: Environment>(&self, runner: &mut Runner<E>, search: &mut Search) -> Option<String> {
+        let Pair { plan, saved, started, with_init } = *self;
+        let Some(mut found) = self.missing(runner) else { return self.binary_difference(runner) };
+        found.first()?;
+        let (outgoing, world) = (runner.plugin.clone(), runner.core().present());
+        // Without `handover`, `load` also runs the start hook, so their changes cannot be told apart.
+        let restored = plan.plugin.has_handover().then(|| runner.restored_state(&plan.plugin, saved, with_init, world));
+        let by_load = restored.flatten().map(|restored| lost_paths(saved, &restored));
+        let is_by_load = |it: &diff::Loss| it.has_twin || by_load.as_ref().is_none_or(|paths| paths.contains(&it.path));
+        let own = |runner: &mut Runner<E>| {
+            started_state(runner, &outgoing, saved).map(|it| lost_paths(saved, &it)).unwrap_or_default()
+        };
+        let of_both = found.iter().any(is_by_load).then(|| own(runner));
+        let is_of_both = |it: &diff::Loss| of_both.as_ref().is_some_and(|paths| paths.contains(&it.path));
+        let mut by_hook: Vec<_> = found.extract_if(.., |it| !it.is_rounding && (!is_by_load(it) || is_of_both(it))).collect();
+        let mut harmless: FxHashSet<_> = by_hook.iter().map(|it| it.path.clone()).collect();
+        self.keep_harmful(runner, search, &mut by_hook);
+        by_hook.iter().for_each(|loss| _ = harmless.remove(&loss.path));
+        found.extend(by_hook);
+        found.first()?;
 
-    /// Verifies a state that is not JSON. Its bytes may be reordered. If the old version's `load` changes
-    /// them too, they may also change or grow, unless they become the initial state or all changed bytes
-    /// become zero.
-    fn judge_bytes(&self, saved: &Saved, resaved: &Saved) -> Result<(), String> {
-        let (before, after) = (&saved.bytes, &resaved.bytes);
-        let is_erased = after.len() < before.len()
-            || self.initial.as_ref() == Some(resaved)
-            || before.iter().zip(after).all(|(old, new)| old == new || *new == 0);
-        if is_permutation(before, after) || !is_erased && !matches!(self.difference, Some(Difference::None)) {
-            return Ok(());
+        // A field may go if the old version restores it. That alone would let a rename reset a balance that
+        // still has its initial value, so the field must also be blank, change anyway, or have a successor.
+        let of_both = of_both.unwrap_or_else(|| own(runner));
+        let is_volatile = |it: &diff::Loss| of_both.contains(&it.path);
+        let may_go = |it: &diff::Loss| it.was_blank || it.is_dropped && (plan.is_return || it.has_twin || is_volatile(it));
+        let is_restored = |it: &diff::Loss| harmless.contains(&it.path) || it.is_replacement() && is_volatile(it);
+        if found.iter().all(|it| may_go(it) && (it.is_dropped || !is_volatile(it)))
+            && started_state(runner, &outgoing, started).is_some_and(|again| lost(saved, &again).iter().all(is_restored))
+        {
+            return None;
         }
-        Err(change_message(saved, resaved))
+        let (erased, lost): (Vec<_>, Vec<_>) = found.into_iter().partition(|it| is_volatile(it) && !it.is_rounding);
+        let mark = format!("If a field changes on purpose, begin its saved name with `{CHANGES}`");
+        Some(match list(&lost) {
+            _ if lost.is_empty() => format!(
+                "`load` or the start hook erases state, in both versions: {}. Load these values, and initialize them \
+                 only in `init`. {mark}",
+                list(&erased)
+            ),
+            names if plan.purpose == Purpose::Rollback => format!("state would be lost: {names}"),
+            names if lost.iter().all(diff::Loss::is_replacement) => {
+                format!("the new plugin would lose state: {names}. {ADVICE}. {mark}")
+            }
+            names => format!("the new plugin would lose state: {names}. {ADVICE}"),
+        })
     }
 
-    /// Verifies a JSON state. A difference is refused if the old version's `load` does not cause it too, or
-    /// if it erases or resets a value.
-    fn judge_losses(
-        &self,
-        found: &[Loss],
-        after: &Saved,
-        has_sent: bool,
-        direction: Direction,
-    ) -> Result<(), String> {
-        let of_both = self.paths();
-        let (lost, mut erased): (Vec<&Loss>, Vec<&Loss>) =
-            found.iter().partition(|loss| loss.is_rounding || !of_both.contains(loss.path.as_str()));
-        if !lost.is_empty() {
-            return Err(loss_message(&lost, direction));
+    /// What the second state lacks, or `None` if either is not JSON. A value has moved to a new field only if
+    /// that field would not have it anyway.
+    fn missing<E: Environment>(&self, runner: &mut Runner<E>) -> Option<Vec<diff::Loss>> {
+        let (before, after) = (diff::text_of(&self.saved.bytes)?, diff::text_of(&self.started.bytes)?);
+        let (found, has_moved) = diff::compare(before, after, &Defaults::new());
+        if !has_moved {
+            return Some(found);
         }
-        let from_initial = self.initial.as_ref().and_then(|initial| losses(&after.bytes, &initial.bytes));
-        let changed = from_initial.map(Departures::from_iter);
-        let is_initial = |path: &str| changed.as_ref().is_some_and(|it| it.around(path).next().is_none());
-        // A loop that sends during the start may also raise a counter from zero, and clear the flag or the
-        // deadline that triggered it. Neither is a loss.
-        let is_first_tick =
-            |loss: &Loss| has_sent && (loss.clears_mark || loss.was_blank && !loss.is_erasure);
-        erased.retain(|loss| (loss.is_erasure || is_initial(&loss.path)) && !is_first_tick(loss));
-        if erased.is_empty() {
-            return Ok(());
+        // The initial state has no records, but the default of their new field is the same in all of them.
+        let (known, mut fields) = (diff::fields([before]), diff::fields([after]));
+        fields.retain(|key, it| !known.contains_key(key) && !it.is_varied && !it.first.starts_with(['[', '{']));
+        let initial = runner.with_fresh(&self.plan.plugin, snapshot);
+        fields.extend(diff::fields(initial.as_ref().and_then(|it| diff::text_of(&it.bytes))));
+        let defaults = fields.into_iter().map(|(key, field)| (key, field.first)).collect();
+        Some(diff::compare(before, after, &defaults).0)
+    }
+
+    /// Removes the changes that a start hook may make. Each test needs a copy, so it runs only if any are left.
+    fn keep_harmful<E: Environment>(&self, runner: &mut Runner<E>, search: &mut Search, changes: &mut Vec<diff::Loss>) {
+        let (incoming, saved) = (&self.plan.plugin, self.saved);
+        // A clock or a counter advances, and does not return to its initial value.
+        changes.retain(|it| !(it.is_replacement() && it.was_blank));
+        if changes.iter().any(diff::Loss::is_replacement) {
+            let advanced = runner.with_fresh(incoming, snapshot).map(|initial| lost_paths(self.started, &initial));
+            let has_advanced = |path: &str| advanced.iter().flatten().any(|outer| diff::contains(outer, path));
+            changes.retain(|it| !(it.is_replacement() && has_advanced(&it.path)));
         }
-        Err(format!(
-            "`load` or the start hook erases state, in both versions: {}. Load these values, and initialize them only in \
-             `init`. If a field changes on purpose, begin its saved name with `{CHANGES}`",
-            list(&erased)
-        ))
-    }
-}
-
-/// The values in which a state differs from an initial one, by path.
-pub struct Departures(FxHashMap<String, Loss>);
-
-impl Departures {
-    /// The differences at `path`, and at the paths that contain it.
-    pub fn around<'a>(&'a self, path: &'a str) -> impl Iterator<Item = &'a Loss> {
-        let enclosing = path.match_indices(['.', '[']).map(|(end, _)| &path[..end]).chain([path]);
-        enclosing.filter_map(|path| self.0.get(path))
-    }
-}
-
-impl FromIterator<Loss> for Departures {
-    fn from_iter<I: IntoIterator<Item = Loss>>(losses: I) -> Departures {
-        Departures(losses.into_iter().map(|loss| (loss.path.clone(), loss)).collect())
-    }
-}
-
-pub fn change_message(saved: &Saved, resaved: &Saved) -> String {
-    format!(
-        "the state would change: the {} saved bytes differ from the {} that the new plugin saves after \
-         loading them. {ADVICE}",
-        saved.bytes.len(),
-        resaved.bytes.len()
-    )
-}
-
-pub fn loss_message(lost: &[&Loss], direction: Direction) -> String {
-    match direction {
-        Direction::Back => format!("state would be lost: {}", list(lost)),
-        _ if lost.iter().all(|loss| loss.is_replacement()) => format!(
-            "the new plugin would lose state: {}. {ADVICE}. If a field changes on purpose, begin its saved name with `{CHANGES}`",
-            list(lost)
-        ),
-        _ => format!("the new plugin would lose state: {}. {ADVICE}", list(lost)),
-    }
-}
-
-pub fn list(losses: &[impl ToString]) -> String {
-    let mut named: Vec<String> = losses.iter().take(MAX_NAMED).map(ToString::to_string).collect();
-    if losses.len() > MAX_NAMED {
-        named.push("and more".to_owned());
-    }
-    named.join(", ")
-}
-
-/// Whether the bytes differ only in their order, as those of a hash table can.
-pub fn is_permutation(one: &[u8], other: &[u8]) -> bool {
-    let counts = |bytes: &[u8]| {
-        let mut counts = [0usize; 256];
-        bytes.iter().for_each(|byte| counts[usize::from(*byte)] += 1);
-        counts
-    };
-    counts(one) == counts(other)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_binary_state_may_change_only_where_its_own_version_changes_it_too() {
-        let saved = |bytes: &[u8]| Saved { version: 1, bytes: bytes.to_vec() };
-        for (after, is_control_same, is_accepted) in [
-            (&[2, 1, 7][..], true, true),
-            (&[1, 2, 8], true, false),
-            (&[1, 2, 8], false, true),
-            (&[1, 0, 7], false, false),
-            (&[1, 3], false, false),
-            (&[9, 9, 9], false, false),
-        ] {
-            let difference = Some(if is_control_same { Difference::None } else { Difference::Bytes });
-            let control = Control { difference, initial: Some(saved(&[9, 9, 9])) };
-            assert_eq!(
-                control.judge_bytes(&saved(&[1, 2, 7]), &saved(after)).is_ok(),
-                is_accepted,
-                "{after:?}"
-            );
+        // An entry has expired if an earlier start would keep it.
+        if !changes.is_empty()
+            && let Some(early) = runner.with_reloaded(incoming, saved, LONG_AGO, snapshot).flatten()
+        {
+            let regardless = lost_paths(saved, &early);
+            changes.retain(|it| regardless.contains(&it.path));
         }
+        if !changes.is_empty() {
+            first_tick::keep_unprocessed(runner, incoming, (saved, self.started), search.due_changes(), changes);
+        }
+    }
+
+    /// Compares states that are not JSON. The bytes may be reordered, or grow at their end. If the old version's
+    /// own start changes them too, they may change in any way that does not erase them.
+    fn binary_difference<E: Environment>(&self, runner: &mut Runner<E>) -> Option<String> {
+        let (before, after, outgoing) = (&self.saved.bytes, &self.started.bytes, runner.plugin.clone());
+        let is_whole = |bytes: &[u8]| bytes.starts_with(before) || is_permutation(before, bytes);
+        let is_erased = after.len() < before.len() || before.iter().zip(after).all(|(old, new)| old == new || *new == 0);
+        let is_kept = is_whole(after)
+            || !is_erased
+                && started_state(runner, &outgoing, self.saved).is_some_and(|own| !is_whole(&own.bytes))
+                && runner.with_fresh(&outgoing, snapshot).as_ref() != Some(self.started);
+        (!is_kept).then(|| {
+            format!(
+                "the state would change: the {} saved bytes differ from the {} that the new plugin saves after \
+                 loading them. {ADVICE}",
+                before.len(),
+                after.len()
+            )
+        })
     }
 }

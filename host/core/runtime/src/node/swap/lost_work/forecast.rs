@@ -10,9 +10,8 @@ use crate::guest::{Plugin, Saved, Trap, Work};
 use crate::node::calls::Due;
 use crate::node::core::VirtualWorld;
 use crate::node::runner::Runner;
-use crate::node::runner::copies::{Instance, snapshot};
-use crate::node::swap::handover::comparison::losses;
-use crate::node::swap::handover::verification::is_permutation;
+use crate::node::runner::copies::{Instance, NoCopy, snapshot};
+use crate::node::swap::diff::{container, is_permutation, losses};
 use crate::node::task_names::{Counts, count_tasks, summarize};
 use crate::node::{Environment, Event};
 
@@ -65,16 +64,6 @@ pub(in crate::node::swap) struct Forecast {
 impl Forecast {
     pub fn new(plugin: &Plugin) -> Forecast {
         Forecast { polls_timers: plugin.polls_timers(), budget: 4, ..Forecast::default() }
-    }
-
-    /// Runs a copy of the running instance ahead. This does not find its changes, which would take a save.
-    pub fn of_running<E: Environment>(plugin: &Plugin, instance: &mut Instance<E>) -> Forecast {
-        let mut forecast = Forecast { budget: 1, ..Forecast::new(plugin) };
-        forecast.has_trapped = instance.set_probation(false).is_err();
-        instance.host().core.send_withheld();
-        instance.host().core.remove_barrier();
-        forecast.run_until(instance, STEPS);
-        forecast
     }
 
     /// Builds a forecast from the task list alone, for when no copy is run. It assumes that the tasks never
@@ -139,7 +128,7 @@ impl Forecast {
                 Due::Timer(timer) => Event::Timer(timer),
                 Due::Synced(call) => Event::Synced(call),
                 Due::TimedOut(call, identity) => {
-                    let reply = core.known_replies.as_ref().and_then(|it| it.answer(call, identity.digest));
+                    let reply = core.replies.answer(call, identity.digest).filter(|_| core.uses_replies);
                     reply.unwrap_or_else(|| {
                         self.unanswered.insert(core.calls.destination(identity).to_owned());
                         Event::timeout(call)
@@ -180,14 +169,8 @@ impl Forecast {
     }
 }
 
-/// Starts a temporary instance of `plugin` from `saved`, or else with `init`, and returns the first state
-/// that it saves.
-pub fn started_state<E: Environment>(
-    runner: &mut Runner<E>,
-    plugin: &Plugin,
-    saved: Option<&Saved>,
-) -> Option<Saved> {
-    let Some(saved) = saved else { return runner.with_fresh(plugin, snapshot) };
+/// Starts a temporary instance of `plugin` from `saved`, and returns the first state that it saves.
+pub fn started_state<E: Environment>(runner: &mut Runner<E>, plugin: &Plugin, saved: &Saved) -> Option<Saved> {
     let world = runner.core().present();
     runner.with_reloaded(plugin, saved, world, |instance| {
         let mut forecast = Forecast::new(plugin);
@@ -200,15 +183,20 @@ pub fn started_state<E: Environment>(
     })?
 }
 
+/// Runs a copy of the running instance, which has saved `saved`, ahead.
 pub fn forecast_running<E: Environment>(
     runner: &mut Runner<E>,
     saved: &Saved,
     world: VirtualWorld,
-) -> Option<Forecast> {
+) -> Result<Forecast, NoCopy> {
     let plugin = runner.plugin.clone();
     runner.core().state_bytes = saved.bytes.len();
     runner.with_running_copy(world, |copy| {
-        let forecast = Forecast::of_running(&plugin, copy);
+        let mut forecast = Forecast { budget: 1, ..Forecast::new(&plugin) };
+        forecast.has_trapped = copy.set_probation(false).is_err();
+        copy.host().core.send_withheld();
+        copy.host().core.remove_barrier();
+        forecast.run_until(copy, STEPS);
         Forecast { changes: forecast.changes_now(copy, saved).unwrap_or_default(), ..forecast }
     })
 }
@@ -235,9 +223,4 @@ pub fn changes(before: &Saved, after: &Saved) -> Changes {
         changes.entry(map.map_or(path, |(map, _)| map).to_owned()).or_default();
     }
     changes
-}
-
-/// Cuts a path off before its first array index: `.log[3].id` becomes `.log`.
-pub fn container(path: &str) -> &str {
-    path.split_once('[').map_or(path, |(array, _)| array)
 }

@@ -10,20 +10,18 @@
 
 pub(super) mod finding;
 pub(super) mod forecast;
-pub(super) mod successor;
 pub(super) mod traffic;
 
-use self::finding::Finding;
+use serde::{Deserialize, Serialize};
+
+use self::finding::{Finding, LostWork};
 use self::forecast::{Changes, Forecast, STEPS, changes};
-use super::recovery::crashed::CrashedTask;
-use super::wait::obstacle::LostWork;
-use super::wait::schedule::Peers;
+use super::schedule::Peers;
 use crate::guest::{Plugin, Saved, Work};
 use crate::node::core::{Core, VirtualWorld};
 use crate::node::environment::Environment;
 use crate::node::runner::Runner;
-use crate::node::runner::copies::{INIT_AHEAD_NS, Instance};
-use crate::node::swap::history::History;
+use crate::node::runner::copies::{INIT_AHEAD_NS, Instance, NoCopy};
 use crate::node::task_names::{Counts, count, count_of, count_tasks};
 
 /// A reloaded copy runs for more steps than the running copy, because its loops may be in another phase. The
@@ -32,13 +30,24 @@ const RELOADED_STEPS: u32 = 32;
 const CONTROL_STEPS: u32 = 40;
 
 /// The result of a comparison of copies.
-#[derive(Default)]
+#[derive(Default, Serialize, Deserialize)]
 pub(super) struct Comparison {
     pub finding: Option<Finding>,
     /// What the running copy changed in its state. The start hook of a successor may do the same.
     pub changes: Changes,
     /// Describes any work that the comparison could not observe, for the log.
     pub unchecked: Option<String>,
+    /// Whether the node has no means to copy the guest, so that only its task list was examined.
+    pub lacks_copy: bool,
+}
+
+/// The tasks that have crashed in the running instance. It still lists them.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(in crate::node) enum Crashed {
+    #[default]
+    Nothing,
+    OnlyHandlers,
+    Background,
 }
 
 /// How a reloaded copy of one version compares with the running copy.
@@ -53,7 +62,7 @@ enum Reloaded {
 struct Running<'a> {
     saved: &'a Saved,
     work: &'a [Work],
-    crashed: &'a [CrashedTask],
+    crashed: Crashed,
     forecast: Forecast,
     world: VirtualWorld,
 }
@@ -61,34 +70,15 @@ struct Running<'a> {
 /// Looks for work that would be lost if `incoming` took over with this state.
 pub(super) fn compare_copies<E: Environment>(
     runner: &mut Runner<E>,
-    history: &mut History,
-    incoming: &Plugin,
-    saved: &Saved,
-    work: Vec<Work>,
-    crashed: &[CrashedTask],
-    earlier: Option<&Finding>,
-) -> Comparison {
-    // A task that waits to begin a job may have needed a reply to get there. Without that reply, the
-    // reloaded copy would never reach the job, although the state has all of its data.
-    if runner.core().calls.has_waiting_jobs() {
-        runner.core().known_replies = history.replies.take();
-    }
-    let comparison = compare_forecasts(runner, incoming, saved, work, crashed, earlier);
-    history.replies = history.replies.take().or(runner.core().known_replies.take());
-    comparison
-}
-
-fn compare_forecasts<E: Environment>(
-    runner: &mut Runner<E>,
     incoming: &Plugin,
     saved: &Saved,
     mut work: Vec<Work>,
-    crashed: &[CrashedTask],
+    crashed: Crashed,
     earlier: Option<&Finding>,
 ) -> Comparison {
     let (outgoing, world) = (runner.plugin.clone(), runner.core().present());
-    // Ignore the handlers whose requests have failed or expired. They block the swap only if they have
-    // effects in the copy.
+    // Ignore the handlers whose requests have failed. They block the swap only if they have effects in the
+    // copy.
     let core = runner.core();
     work.retain(|work| {
         work.request.is_none_or(|it| core.requests.get(it).is_some() || !core.is_unanswered(it))
@@ -98,12 +88,10 @@ fn compare_forecasts<E: Environment>(
     // A plugin without `handover` may have hidden work: it does not list its runtime's timers, and its
     // `load` may repeat the calls of `init`.
     let is_opaque = !outgoing.has_handover();
-    let can_act = can_act(runner, work);
-    let copy = if can_act { forecast::forecast_running(runner, saved, world) } else { None };
-    let mut unchecked = match &copy {
-        Some(forecast) => forecast.unchecked(),
-        None => can_act.then(|| "the plugin's tasks, because it could not run a copy of them".to_owned()),
-    };
+    let copy = can_act(runner, work).then(|| forecast::forecast_running(runner, saved, world));
+    let lacks_copy = matches!(copy, Some(Err(NoCopy::Impossible)));
+    let unchecked = copy.as_ref().and_then(|copy| copy.as_ref().unwrap_or(&Forecast::of_work(&[], false)).unchecked());
+    let copy = copy.and_then(Result::ok);
     // If no copy could run, assume that an open call belongs to work that would be lost.
     let is_unknown = copy.is_none() && runner.core().calls.has_calls();
     let forecast = copy.unwrap_or_else(|| Forecast::of_work(work, has_timers));
@@ -117,11 +105,11 @@ fn compare_forecasts<E: Environment>(
     let finding = match reload {
         Reloaded::Loses(finding) => Some(finding).filter(|_| !is_restarted_by(runner, incoming, &running)),
         Reloaded::KeepsAllWork => None,
-        Reloaded::Fails => {
-            unchecked =
-                Some("the plugin's tasks, because the old version does not load its own state".to_owned());
-            None
-        }
+        Reloaded::Fails => match compare_with(runner, incoming, &running) {
+            Reloaded::Loses(finding) => Some(finding),
+            // The handover refuses a version that fails.
+            Reloaded::KeepsAllWork | Reloaded::Fails => None,
+        },
     };
     let finding = finding
         .or_else(|| is_unknown.then(|| running.finding(LostWork::Tasks, &running.forecast, runner.core())));
@@ -130,11 +118,11 @@ fn compare_forecasts<E: Environment>(
     let rest_ns = 10 * runner.core().environment.now_ns().saturating_sub(world.now_ns);
     let since_ns = runner.core().now_ns + rest_ns;
     let finding = finding.map(|finding| finding.valid_from(since_ns, earlier));
-    Comparison { finding, changes: running.forecast.changes, unchecked }
+    Comparison { finding, changes: running.forecast.changes, unchecked, lacks_copy }
 }
 
 /// Whether the guest, which has these tasks, can do anything without a further message.
-fn can_act<E: Environment>(runner: &mut Runner<E>, work: &[Work]) -> bool {
+pub(super) fn can_act<E: Environment>(runner: &mut Runner<E>, work: &[Work]) -> bool {
     let has_own_timers = runner.plugin.polls_timers() && (!runner.plugin.has_handover() || !work.is_empty());
     has_own_timers || runner.core().calls.has_timers() || runner.core().calls.has_calls()
 }
@@ -149,13 +137,13 @@ fn compare_with<E: Environment>(runner: &mut Runner<E>, plugin: &Plugin, running
         runner.with_reloaded(plugin, running.saved, running.world, |it| running.run_reloaded(plugin, it));
     let Some((reloaded, mut erased)) = copy else { return Reloaded::Fails };
     if !erased.is_empty()
-        && let Some(started) = forecast::started_state(runner, plugin, Some(running.saved))
+        && let Some(started) = forecast::started_state(runner, plugin, running.saved)
     {
         // Ignore the changes that `load` and the start hook make immediately, because the verification
         // checks those. After a crash, ignore all erasures: the running copy may lack them only because
         // its task has stopped.
         let at_once = changes(running.saved, &started);
-        erased.retain(|path, _| !at_once.contains_key(path) && running.crashed.is_empty());
+        erased.retain(|path, _| !at_once.contains_key(path) && running.crashed == Crashed::Nothing);
     }
     let unexplained = running.forecast.changes.keys().find(|path| !reloaded.changes.contains_key(*path));
     let work = missing_message(runner, plugin, running, &reloaded)
@@ -197,13 +185,13 @@ fn lost_tasks<E: Environment>(
     }
     // The guest still lists the calls and timers of a crashed handler. They are not lost work, because
     // its request has failed.
-    if !crashed.is_empty() && crashed.iter().all(|task| task.request.is_some()) {
+    if crashed == Crashed::OnlyHandlers {
         return None;
     }
     // Skip the tasks that make calls, because the comparison of messages covers them. That does not apply
     // after a crash, which may have kept a task from sending.
     let is_caller = |name: &&String| {
-        crashed.is_empty() && (own.callers.contains(*name) || reloaded.callers.contains(*name))
+        crashed == Crashed::Nothing && (own.callers.contains(*name) || reloaded.callers.contains(*name))
     };
     // The start hook may restart a task under another name, so only the totals of the unmatched tasks
     // count.

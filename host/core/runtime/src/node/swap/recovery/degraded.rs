@@ -1,104 +1,76 @@
 //! Serves with a version that has crashed and cannot be rolled back, until the node gets a corrected file.
-//! The swap to that file is a **correction**. It may abandon some work, but no healthy job.
 
-use std::sync::Arc;
+use super::{probation, remains};
+use crate::guest::{Level, Trap};
+use crate::node::Environment;
+use crate::node::runner::Runner;
+use crate::node::swap::crashed::Risk;
+use crate::node::swap::disk::{evidence, restart};
+use crate::node::swap::drain::hold;
+use crate::node::swap::handover::hand_over;
+use crate::node::swap::handover::plan::Plan;
+use crate::node::swap::obstacle::Obstacle;
+use crate::node::swap::schedule::Occasion;
+use crate::node::swap::state::Swap;
+use crate::node::swap::{reports, saving};
 
-use super::crashed::Risk;
-use super::{probation, rollback};
-use crate::guest::{Level, Plugin, Saved, Trap};
-use crate::node::swap::attempt::Attempt;
-use crate::node::swap::handover::{self, Direction, InitialState, OnLoss};
-use crate::node::swap::saving::{self, SaveOutcome};
-use crate::node::swap::state::{Contact, Health, Retry};
-use crate::node::swap::wait::obstacle::Obstacle;
-use crate::node::swap::wait::readiness::Assessment;
-use crate::node::swap::wait::schedule::Occasion;
-use crate::node::swap::wait::{hold, readiness};
-use crate::node::swap::{recovery, reports};
-use crate::node::{Environment, Node};
+const KEEP_THE_FILE: &str = ". Do not restore the old file, because it may not recover the stored data";
 
-const KEEP_THE_FILE: &str = ". Do not restore the old file, because it may not recover the data on the disk";
-
-/// What the crashes have done to the guest's background loops.
-#[derive(Clone, Copy, Debug)]
-enum Loops {
-    Running,
-    /// A loop has stopped, and a refresh will restart it.
-    Restartable,
-    Lost,
-}
-
-/// Decides whether a degraded node keeps communicating with its peers. If its background work is broken, its
-/// heartbeats would only prevent a failover.
-fn choose_contact(background_crashes: usize, loops: Loops) -> Contact {
-    match (background_crashes, loops) {
-        (0 | 1, Loops::Running | Loops::Restartable) => Contact::Talking,
-        (2.., _) | (_, Loops::Lost) => Contact::Silent,
-    }
-}
-
-/// Gives up the rollback, marks the node as degraded and resumes serving. If a swap has been requested, the
-/// node attempts that next.
-pub fn begin<E: Environment>(
-    node: &mut Node<E>,
+/// Gives up the rollback, for good unless `retries` is set, and resumes serving. If a swap has been requested,
+/// the node attempts that next.
+pub(super) fn begin<E: Environment>(
+    swap: &mut Swap,
+    runner: &mut Runner<E>,
     now_ns: u64,
     reason: &str,
-    retry: Retry,
+    retries: bool,
 ) -> Result<(), Trap> {
-    let previous = node.swapper.previous_version();
-    let is_stranded = previous.is_some_and(|it| !rollback::can_have_disk(node, &it));
-    declare(node, &format!("{reason}{}", if is_stranded { KEEP_THE_FILE } else { "" }), retry);
-    limit_damage(node)?;
-    hold::end(node, now_ns)?;
-    if node.swapper.request().is_some() {
-        node.swapper.restart_wait(now_ns);
+    let is_stranded = swap.fallbacks().last().cloned().is_some_and(|previous| {
+        evidence::check(runner, &swap.disk, &previous).and_then(|()| runner.check_format(&previous)).is_err()
+            || restart::check_rollback(runner, &mut swap.disk, &previous).is_err()
+    });
+    let trap = swap.recovery().failure(&format!("{reason}{}", if is_stranded { KEEP_THE_FILE } else { "" }));
+    if swap.is_rolling_back() {
+        reports::degradation(swap, runner, trap.clone());
+    }
+    swap.degrade(trap.reason, retries);
+    limit_damage(swap, runner)?;
+    hold::end(swap, runner.core(), now_ns);
+    if swap.pending.is_some() {
+        swap.restart_wait(now_ns);
     }
     Ok(())
 }
 
-/// Marks the node as degraded, and reports that unless it was degraded already.
-pub fn declare<E: Environment>(node: &mut Node<E>, reason: &str, retry: Retry) {
-    let trap = node.swapper.recovery_mut().failure(reason);
-    if let Health::RollingBack(_) = node.swapper.health() {
-        reports::degradation(node, trap.clone());
+/// Fails the requests that crashed. If the background work is broken, also stops talking to the peers, because
+/// the node's heartbeats would only prevent a failover.
+pub(super) fn limit_damage<E: Environment>(swap: &mut Swap, runner: &mut Runner<E>) -> Result<(), Trap> {
+    let is_broken = swap.recovery().background_crashes > 1 || has_stopped_loop(swap, runner)? && !needs_refresh(swap, runner);
+    for request in swap.recovery().deferred.drain(..).filter_map(|event| event.request()) {
+        runner.core().interrupt_request(request, "the plugin crashed on this request");
     }
-    node.swapper.degrade(trap.reason, retry);
-}
-
-/// Fails the requests that crashed, and stops talking to the peers if the background work is broken.
-pub fn limit_damage<E: Environment>(node: &mut Node<E>) -> Result<(), Trap> {
-    let loops = loops(node)?;
-    let recovery = node.swapper.recovery_mut();
-    for request in recovery.deferred.drain(..).filter_map(|event| event.request()) {
-        node.runner.core().interrupt_request(request, "the plugin crashed on this request");
-    }
-    let contact = choose_contact(recovery.background_crashes, loops);
-    let degradation = node.swapper.degradation_mut();
-    if (degradation.contact, contact) == (Contact::Talking, Contact::Silent) {
-        degradation.contact = Contact::Silent;
-        node.log(
+    if let Some(degradation) = swap.recovery().degradation.as_mut().filter(|it| is_broken && !it.is_silent) {
+        degradation.is_silent = true;
+        runner.log(
             Level::Error,
-            "the plugin crashes outside clients' requests, so the node stops talking to its peers until it \
-             gets a corrected file",
+            "the plugin crashes outside clients' requests, so the node stops talking to its peers until it gets a \
+             corrected file",
         );
-        let peers = serde_json::from_str(&node.runner.node_ids).unwrap_or_default();
-        node.core().gate.silence(peers);
+        let peers = serde_json::from_str(&runner.node_ids).unwrap_or_default();
+        runner.core().gate.silence(peers);
     }
     Ok(())
 }
 
-fn loops<E: Environment>(node: &mut Node<E>) -> Result<Loops, Trap> {
-    if node.swapper.crashed_tasks().iter().all(|task| task.request.is_some()) {
-        return Ok(Loops::Running);
+/// A task that a client's message started is assumed not to be a loop, unless all tasks that the guest lists
+/// come from the start hook.
+fn has_stopped_loop<E: Environment>(swap: &Swap, runner: &mut Runner<E>) -> Result<bool, Trap> {
+    let in_background = Vec::from_iter(swap.crashed_tasks().iter().filter(|task| task.request.is_none()));
+    if in_background.is_empty() {
+        return Ok(false);
     }
-    // A task that a client's message started is assumed not to be a loop, unless all tasks that the guest
-    // lists come from the start hook.
-    let has_other_work = saving::list_work(node)?.iter().any(|work| !work.is_from_start);
-    let mut in_background = node.swapper.crashed_tasks().iter().filter(|task| task.request.is_none());
-    if has_other_work && in_background.all(|task| task.is_of_client) {
-        return Ok(Loops::Running);
-    }
-    Ok(if needs_refresh(node) { Loops::Restartable } else { Loops::Lost })
+    let has_other_work = saving::list_work(runner)?.iter().any(|work| !work.is_from_start);
+    Ok(!has_other_work || in_background.iter().any(|task| !task.is_of_client))
 }
 
 /// Whether a degraded node should replace its guest with a new instance of the same version.
@@ -106,80 +78,55 @@ fn loops<E: Environment>(node: &mut Node<E>) -> Result<Loops, Trap> {
 /// A refresh drops harmless crashed tasks, which releases their locks. It also restarts the recording.
 /// Otherwise each further crash would replay more events, and a crash after the recording is full would end
 /// the node.
-pub fn needs_refresh<E: Environment>(node: &Node<E>) -> bool {
-    let (Some(degradation), Some(size)) = (node.swapper.degradation(), node.runner.recording_size()) else {
+pub fn needs_refresh<E: Environment>(swap: &Swap, runner: &Runner<E>) -> bool {
+    let (Some(degradation), Some(recording), tasks) = (swap.degradation(), &runner.recording, swap.crashed_tasks()) else {
         return false;
     };
-    let tasks = node.swapper.crashed_tasks();
-    if degradation.retry == Retry::WhenIdle || Risk::of(tasks) > Risk::None {
-        return false;
-    }
     // A guest without an SDK may keep its tasks in its state, so the next version must get their events.
-    if !tasks.is_empty() && !node.runner.guest.has_handover() {
-        return false;
-    }
-    let has_new_task = tasks.len() > degradation.tasks_at_refresh && degradation.contact == Contact::Talking;
-    has_new_task || size > degradation.size_at_refresh
+    let may_drop_tasks = tasks.is_empty() || runner.guest.has_handover() && Risk::of(tasks) == Risk::None;
+    let has_new_task = tasks.len() > degradation.tasks_at_refresh && !degradation.is_silent;
+    !degradation.retries && may_drop_tasks && (has_new_task || recording.size() > degradation.size_at_refresh)
 }
 
 /// Attempts a refresh. If an obstacle outlasts one hold, gives up until [`needs_refresh`] is true again.
 pub fn attempt_refresh<E: Environment>(
-    node: &mut Node<E>,
+    swap: &mut Swap,
+    runner: &mut Runner<E>,
     now_ns: u64,
     occasion: Occasion,
-) -> Result<Attempt, Trap> {
-    let running = node.runner.plugin.clone();
-    match readiness::assess(node, &running, occasion)? {
-        Assessment::Clear(SaveOutcome::Saved(saved)) => refresh(node, &running, saved)?,
-        Assessment::Clear(_) | Assessment::Obstructed(Obstacle::Lost(..)) => {}
-        Assessment::Obstructed(_) if occasion >= Occasion::EndOfHold => {}
-        Assessment::Obstructed(obstacle) => return Ok(Attempt::Obstructed(obstacle)),
+) -> Result<Option<Obstacle>, Trap> {
+    let survey = remains::survey(swap, runner, now_ns, occasion)?;
+    let obstacle = match survey.obstacle {
+        None => {
+            let plan = Plan { survey, ..swap.plan(&runner.plugin) };
+            refresh(swap, runner, &plan)?
+        }
+        obstacle => obstacle,
+    };
+    if occasion < Occasion::EndOfHold && !matches!(obstacle, None | Some(Obstacle::Lost(_) | Obstacle::HalfUpdate)) {
+        return Ok(obstacle);
     }
-    node.swapper.degradation_mut().size_at_refresh = node.runner.recording_size().unwrap_or(0);
-    node.swapper.degradation_mut().tasks_at_refresh = node.swapper.crashed_tasks().len();
-    limit_damage(node)?;
-    hold::end(node, now_ns)?;
-    Ok(Attempt::Ended)
+    let progress = (runner.recording.as_ref().map_or(0, |it| it.size()), swap.crashed_tasks().len());
+    swap.recovery().degradation.iter_mut().for_each(|it| (it.size_at_refresh, it.tasks_at_refresh) = progress);
+    limit_damage(swap, runner)?;
+    hold::end(swap, runner.core(), now_ns);
+    Ok(None)
 }
 
-/// Replaces the guest with a new instance of the same version, if that is safe. Silenced peers stay silenced.
-fn refresh<E: Environment>(node: &mut Node<E>, running: &Plugin, saved: Saved) -> Result<(), Trap> {
-    let (silenced, before) = (node.core().gate.silenced().clone(), node.core().outbox.mark());
-    if recovery::has_half_update(node)? {
-        return Ok(());
+/// Hands over to a new instance of the same version, if that is safe. Silenced peers stay silenced.
+fn refresh<E: Environment>(swap: &mut Swap, runner: &mut Runner<E>, plan: &Plan) -> Result<Option<Obstacle>, Trap> {
+    let (silenced, before) = (runner.core().gate.silenced().clone(), runner.core().outbox.mark());
+    if let Err(stop) = hand_over(runner, &mut swap.disk, plan) {
+        return Ok(stop.refusal()?.obstacle().map(|it| hold::note(swap, runner.core(), it.clone())));
     }
-    let initial = InitialState::Saved(Arc::new(saved));
-    if handover::hand_over(node, running, initial, Direction::Forward, OnLoss::Refuse).is_err() {
-        return Ok(());
-    }
-    let core = node.core();
+    let core = runner.core();
     let sent = core.outbox.split_off(before);
     core.outbox.append(&sent, |dest| !silenced.contains(dest));
     core.gate.silence(silenced);
-    // The new recording starts from a state that this version saved, so a rollback cannot treat it as the
-    // previous version's own.
-    node.history.baseline = None;
-    node.runner.log_pause(node.history.paused_ns, "to reload the plugin that crashed");
-    probation::update_guest_flag(node);
-    node.swapper.recovery_mut().tasks.clear();
-    Ok(())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_lost_loop_or_a_second_background_crash_silences_a_node() {
-        for row @ (background_crashes, loops, expected) in [
-            (0, Loops::Running, Contact::Talking),
-            (1, Loops::Running, Contact::Talking),
-            (1, Loops::Restartable, Contact::Talking),
-            (1, Loops::Lost, Contact::Silent),
-            (2, Loops::Running, Contact::Silent),
-            (2, Loops::Restartable, Contact::Silent),
-        ] {
-            assert_eq!(choose_contact(background_crashes, loops), expected, "{row:?}");
-        }
-    }
+    // The new recording starts from a state that this version saved, so the previous one cannot resume from it.
+    swap.probation.iter_mut().for_each(|probation| probation.baseline = None);
+    swap.recovery().tasks.clear();
+    runner.log_pause(runner.paused_ns, "to reload the plugin that crashed");
+    probation::update_guest_flag(swap, runner);
+    Ok(None)
 }

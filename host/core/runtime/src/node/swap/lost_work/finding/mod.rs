@@ -13,8 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::forecast::Forecast;
 use crate::node::core::Core;
 use crate::node::outbox::Outbox;
-use crate::node::swap::wait::obstacle::{LostWork, Obstacle};
-use crate::node::swap::wait::schedule::{Occasion, Peers};
+use crate::node::swap::schedule::{Occasion, Peers};
 use crate::node::task_names::{Counts, count_of, summarize};
 
 /// The initial intervals between comparisons. The short one applies after weak evidence that the work has
@@ -48,6 +47,20 @@ impl Backoff {
     }
 }
 
+#[derive(Clone, Serialize, Deserialize)]
+pub(in crate::node) enum LostWork {
+    /// Only the running copy sends this message or makes this disk write.
+    Message { dest: String, body: String },
+    /// Only the running copy changes the state at this path.
+    Change(String),
+    /// Only the reloaded copy erases the value at this path.
+    Erasure(String),
+    /// Only the running copy has some tasks, whose effects are unknown.
+    Tasks,
+    /// Only the running copy has some tasks, which never end.
+    EndlessTasks,
+}
+
 /// Work that a swap would lose, and what the node has seen of it since the comparison.
 ///
 /// In its methods, `peers` refers to the destination of the missing message; see [`LostWork::peers`].
@@ -55,7 +68,7 @@ impl Backoff {
 pub(in crate::node::swap) struct Finding {
     pub work: LostWork,
     /// The tasks that may hold the work, for the log.
-    names: Option<String>,
+    pub names: Option<String>,
     /// The names of the tasks that may hold the work, each with the number of such tasks in the reloaded
     /// copy.
     suspects: Counts,
@@ -97,13 +110,6 @@ enum Sign {
     None,
     Weak,
     Strong,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::node::swap) enum Validity {
-    Holds,
-    /// The finding may be stale, so the copies must be compared again.
-    Outdated,
 }
 
 impl LostWork {
@@ -158,21 +164,21 @@ impl Finding {
         Finding { backoff, ..self }
     }
 
-    pub fn obstacle(&self) -> Obstacle {
-        Obstacle::Lost(self.work.clone(), self.names.clone())
+    pub fn is_endless(&self) -> bool {
+        matches!(self.work, LostWork::EndlessTasks)
     }
 
     pub fn is_retried(&self) -> bool {
         self.retries != Retries::None
     }
 
-    /// Whether queueing requests can help, after an attempt was blocked by `obstacle`.
-    pub fn prospect(&self, obstacle: &Obstacle, peers: Peers, now_ns: u64) -> Prospect {
-        match (obstacle, peers) {
+    /// Whether queueing requests can help. `awaits_calls` is set if open calls have blocked the last attempt.
+    pub fn prospect(&self, awaits_calls: bool, peers: Peers, now_ns: u64) -> Prospect {
+        match peers {
             // Another comparison is due, but it cannot run until a hold has let the open calls finish.
-            (Obstacle::Calls(_), _) if self.has_expired(peers, now_ns) => Prospect::MayEnd,
-            (_, Peers::Reachable) => self.prospect,
-            (_, Peers::Unreachable) => Prospect::Futile,
+            _ if awaits_calls && self.has_expired(peers, now_ns) => Prospect::MayEnd,
+            Peers::Reachable => self.prospect,
+            Peers::Unreachable => Prospect::Futile,
         }
     }
 
@@ -214,13 +220,13 @@ impl Finding {
         self.last_surplus = surplus;
     }
 
-    pub fn validity(&self, tasks: &Counts, peers: Peers, occasion: Occasion, now_ns: u64) -> Validity {
-        let is_outdated = match self.sign(tasks, peers, occasion) {
+    /// Whether the finding may be stale, so that the copies must be compared again.
+    pub fn is_outdated(&self, tasks: &Counts, peers: Peers, occasion: Occasion, now_ns: u64) -> bool {
+        match self.sign(tasks, peers, occasion) {
             Sign::Strong => true,
             Sign::Weak => self.backoff.doublings == 0 || self.backoff.has_elapsed(SHORT_INTERVAL_NS, now_ns),
             Sign::None => self.has_expired(peers, now_ns),
-        };
-        if is_outdated { Validity::Outdated } else { Validity::Holds }
+        }
     }
 
     fn sign(&self, tasks: &Counts, peers: Peers, occasion: Occasion) -> Sign {

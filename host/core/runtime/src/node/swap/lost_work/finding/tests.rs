@@ -20,7 +20,7 @@ fn finding(names: &str) -> Finding {
 
 fn outdated_at_ms(finding: &Finding, names: &str, peers: Peers) -> Option<u64> {
     let tasks = tasks(names);
-    (0..60_000).find(|ms| finding.validity(&tasks, peers, Event, ms * MS) == Validity::Outdated)
+    (0..60_000).find(|ms| finding.is_outdated(&tasks, peers, Event, ms * MS))
 }
 
 #[test]
@@ -78,13 +78,12 @@ fn varying_retries_lengthen_the_interval_and_a_returning_peer_restarts_it() {
 
 #[test]
 fn a_hold_for_an_unreachable_peer_is_futile_unless_calls_prevent_a_due_comparison() {
-    let (finding, calls) = (finding(""), Obstacle::Calls(String::new()));
-    for (obstacle, peers, now_ms, expected) in [
-        (&finding.obstacle(), Reachable, 0, Prospect::MayEnd),
-        (&finding.obstacle(), Unreachable, 1000, Prospect::Futile),
-        (&calls, Unreachable, 999, Prospect::Futile),
-        (&calls, Unreachable, 1000, Prospect::MayEnd),
+    for row @ (awaits_calls, peers, now_ms, expected) in [
+        (false, Reachable, 0, Prospect::MayEnd),
+        (false, Unreachable, 1000, Prospect::Futile),
+        (true, Unreachable, 999, Prospect::Futile),
+        (true, Unreachable, 1000, Prospect::MayEnd),
     ] {
-        assert_eq!(finding.prospect(obstacle, peers, now_ms * MS), expected, "{obstacle} at {now_ms} ms");
+        assert_eq!(finding("").prospect(awaits_calls, peers, now_ms * MS), expected, "{row:?}");
     }
 }

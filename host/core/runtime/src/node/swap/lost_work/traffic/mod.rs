@@ -14,12 +14,10 @@ use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
 use serde::{Deserialize, Serialize};
 
 use crate::guest::Change;
-use crate::node::swap::handover::comparison::Json;
+use crate::node::swap::diff::Json;
 
 /// The destination that stands for disk writes.
 pub(in crate::node::swap) const DISK: &str = "the disk";
-
-const MAX_EDITED: usize = 256;
 
 /// What a copy has sent and written.
 #[derive(Default, Serialize, Deserialize)]
@@ -29,14 +27,12 @@ pub(in crate::node::swap) struct Traffic {
     messages: BTreeMap<String, BTreeMap<String, u64>>,
     pub bytes: usize,
     pub has_calls: bool,
-    /// The facts that this version is known not to send any more. They do not count as missing.
-    pub edited: Vec<Fact>,
 }
 
 /// One piece of data in a message. `field` hashes the message type and the path. `value` hashes a scalar, or
 /// all scalars of one record.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub(in crate::node::swap) struct Fact {
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+struct Fact {
     field: u64,
     value: u64,
 }
@@ -87,12 +83,7 @@ impl Traffic {
             .unwrap_or_default();
         let is_missing = |(_, dest, body): &(u64, &str, &str)| {
             let is_any_dest = noise.contains(&destination(dest, body).field);
-            // One fact combines the body's scalars, so an edited one changes it together with any other.
-            let whole = hash(json::field(body, "type"));
-            let is_edited = |fact: &Fact| {
-                reloaded.edited.iter().any(|it| it == fact || [it.field, fact.field] == [whole; 2])
-            };
-            facts_of(body).iter().filter(|(fact, _)| !is_edited(fact)).any(|(fact, is_element)| {
+            facts_of(body).iter().any(|(fact, is_element)| {
                 let is_known = known.get(fact).is_some_and(|dests| is_any_dest || dests.contains_key(dest));
                 // A value that several calls repeat may be the ID of a retry, so it counts even in a noisy
                 // field. An element of a collection needs one more repetition, because random samples overlap
@@ -103,13 +94,6 @@ impl Traffic {
             })
         };
         others.into_iter().find(is_missing).map(|(_, dest, body)| (dest, body))
-    }
-
-    /// The facts that `other` never sends, unless there are too many for an edit.
-    pub fn lacking_in(&self, other: &Traffic) -> Option<Vec<Fact>> {
-        let known = other.facts();
-        Some(Vec::from_iter(self.facts().into_keys().filter(|it| !known.contains_key(it))))
-            .filter(|it| it.len() <= MAX_EDITED)
     }
 
     /// Whether this message was sent in more than one step.
