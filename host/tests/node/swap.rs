@@ -364,6 +364,26 @@ fn a_restart_with_data_does_not_run_the_file_that_was_rolled_back() {
 }
 
 #[test]
+fn a_state_file_of_an_earlier_release_outlasts_swaps_rollbacks_and_restarts() {
+    let data = tempfile::tempdir().unwrap();
+    let flags = ["--data", data.path().to_str().unwrap()];
+    let file = data.path().join("n1/state-of-n1-version-1-Ab3dE9");
+    fs::create_dir(data.path().join("n1")).unwrap();
+    fs::write(&file, r#"{"notes":[77]}"#).unwrap();
+    let mut watched = Watched::unstable('A', &flags);
+    watched.replace_with(&unstable::version('B'));
+    watched.node.expect_logged("swapped the plugin");
+    (2..20).for_each(|number| watched.expect_id(number));
+    assert!(watched.node.finish().stderr.contains("the node rolled back"));
+
+    let mut restarted = Watched::unstable('B', &flags);
+    restarted.replace("unstable");
+    restarted.node.expect_logged("swapped the plugin with");
+    restarted.node.finish();
+    assert_eq!(fs::read_to_string(file).unwrap(), r#"{"notes":[77]}"#);
+}
+
+#[test]
 fn with_data_a_version_must_be_able_to_start_from_the_disk() {
     for (start, keys, has_data, is_refused) in [
         ("at-once", 1, true, true),

@@ -1,7 +1,7 @@
 //! `host cluster upgrade` on three real nodes.
 
 #[cfg(target_os = "linux")]
-mod audits;
+mod rehearsals;
 mod results;
 mod whole_cluster;
 
@@ -181,7 +181,9 @@ fn a_check_changes_nothing_and_a_refusal_stops_the_upgrade_until_it_is_forced() 
         let refusal = cluster.upgrade("--watch-for 0s", 1);
         assert!(refusal.contains("n2 runs") && refusal.contains("`reads` is dropped"), "{refusal}");
         assert_eq!(cluster.runs(&old), [true, false, false]);
-        cluster.upgrade("--watch-for 0s --force n2 n3", 0);
+        let forced = cluster.upgrade("--watch-for 0s --force n2 n3", 0);
+        assert!(forced.matches(": forced: ").count() == 1 && forced.contains(": swapped: "), "{forced}");
+        assert_eq!(cluster.statuses()[1]["last_swap"]["outcome"], "forced");
         assert_eq!(cluster.runs(&old), [true; 3]);
 
         cluster.distribute(b"half a file");

@@ -66,7 +66,6 @@ pub fn run_with(
     let output = Output::new(node.environment(), request_timeout)?;
     let reporter = mode.reports_swaps.then(Reporter::default);
     let end = serve(&mut node, &mut stop, &reload, output, reporter, after_init);
-    process::warn_of_open_audit(&mut node);
     match end {
         Ok(end) => Ok(end),
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(End::Finished),
@@ -118,8 +117,7 @@ fn serve(
         }
         handled = handled.and_then(|()| fire(node));
         output.flush(node, reload)?;
-        let audit = process::audit(node);
-        reporter.iter_mut().try_for_each(|reporter| reporter.report(node, &audit))?;
+        reporter.iter_mut().try_for_each(|reporter| reporter.report(node))?;
         if let Err(fatal) = handled {
             let id = node.id().to_owned();
             report_fatal(node, &id, &fatal);

@@ -2,7 +2,6 @@
 //! output. It is not a message, so a plugin cannot forge one.
 
 use std::io;
-use std::task::Poll;
 
 use glomers_runtime::guest::Trap;
 use glomers_runtime::node::{Node, SwapEvent};
@@ -21,11 +20,9 @@ pub enum SwapReport {
     Swapped {
         /// The log's description of the swap.
         text: String,
-        /// A reason to doubt that the state is complete.
+        /// The loss that the operator has accepted, if there is one.
         warning: Option<String>,
     },
-    /// The audit of the last swap has found this loss.
-    FailedAudit(String),
     /// The old version keeps running, for this reason.
     Refused(String),
     /// The new version has crashed, and the node is trying to roll back.
@@ -69,8 +66,7 @@ pub(super) struct Reporter {
 }
 
 impl Reporter {
-    /// `audit` is the result of [`audit`](crate::process::audit).
-    pub fn report(&mut self, node: &mut Node<Process>, audit: &Poll<Option<String>>) -> io::Result<()> {
+    pub fn report(&mut self, node: &mut Node<Process>) -> io::Result<()> {
         while let Some(event) = node.take_swap_event() {
             let report = match event {
                 SwapEvent::Swapped { text, warning, .. } => SwapReport::Swapped { text, warning },
@@ -81,9 +77,6 @@ impl Reporter {
                 _ => continue,
             };
             report.write()?;
-        }
-        if let Poll::Ready(Some(loss)) = audit {
-            SwapReport::FailedAudit(loss.clone()).write()?;
         }
         // The test may kill the node before it has rolled back.
         let crash = node.first_crash().filter(|_| node.degradation().is_none());

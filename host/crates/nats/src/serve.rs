@@ -290,7 +290,6 @@ impl Server {
 
     /// Replies to the requests that are still open, and waits until the last messages have left.
     async fn finish(&mut self) {
-        process::warn_of_open_audit(&mut self.node);
         self.expire_requests(u64::MAX, "the node stopped before its plugin replied").await;
         let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.client.flush()).await;
     }

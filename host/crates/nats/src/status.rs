@@ -115,8 +115,8 @@ pub struct Errors {
 /// The outcome of a hot swap.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LastSwap {
-    /// `swapped`, `unverified`, `failed-audit`, `refused`, `rolled-back` or `degraded`. It is text, because a
-    /// newer node may know further outcomes.
+    /// `swapped`, `forced`, `refused`, `rolled-back` or `degraded`. It is text, because a newer node may know
+    /// further outcomes.
     pub outcome: String,
     /// The details, or the reason for a failure.
     pub text: String,
@@ -126,7 +126,7 @@ impl LastSwap {
     pub(super) fn of(event: SwapEvent) -> LastSwap {
         let (outcome, text) = match event {
             SwapEvent::Swapped { text, warning: None, .. } => ("swapped", text),
-            SwapEvent::Swapped { warning: Some(warning), .. } => ("unverified", warning),
+            SwapEvent::Swapped { warning: Some(warning), .. } => ("forced", warning),
             SwapEvent::Checked { outcome: Ok(text), .. } => ("checked", text),
             SwapEvent::Refused(reason) | SwapEvent::Checked { outcome: Err(reason), .. } => {
                 ("refused", reason)
@@ -136,10 +136,6 @@ impl LastSwap {
             other => ("unknown", format!("{other:?}")),
         };
         LastSwap { outcome: outcome.to_owned(), text }
-    }
-
-    pub(super) fn has_swapped(&self) -> bool {
-        matches!(self.outcome.as_str(), "swapped" | "unverified")
     }
 
     /// Whether the new version crashed after the swap.

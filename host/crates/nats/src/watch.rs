@@ -40,8 +40,6 @@ pub enum Reason {
     CrashedBefore,
     /// A node has refused the swap or its check.
     Refused,
-    /// A swap has happened, and has failed its audit.
-    FailedAudit,
     /// A version has crashed during the upgrade.
     Crashed,
     /// A node has become unhealthy, or has restarted.

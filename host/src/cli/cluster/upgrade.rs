@@ -290,7 +290,7 @@ impl Cluster<'_> {
             let (line, later) = (describe(node, &outcome), &remaining[index + 1..]);
             self.progress.outcomes.insert(node.status.node.clone(), outcome.swap.outcome.clone());
             match outcome.swap.outcome.as_str() {
-                "swapped" | "unverified" => self.report(node, &outcome.swap.outcome, &line)?,
+                "swapped" | "forced" => self.report(node, &outcome.swap.outcome, &line)?,
                 // `--force` accepts only a loss that the node has already reported. Check the remaining nodes
                 // now, so that one forced run covers them all.
                 "refused" => {
@@ -300,7 +300,6 @@ impl Cluster<'_> {
                         Err(error) => format!("{line}. The check of the remaining nodes failed: {error:#}"),
                     })));
                 }
-                "failed-audit" => return Ok(Some(Reason::FailedAudit.with(line))),
                 _ => return Ok(Some(Reason::Crashed.with(line))),
             }
             accepted.extend(lost_fields(&outcome.swap.text));

@@ -1,7 +1,6 @@
 //! What any driver needs to run a node in its own process: the system clock, a file-backed disk, the log,
 //! plugin reloading and signal handling. This crate's event loop and the NATS driver each add a transport.
 
-mod audit;
 mod copy;
 mod disk;
 mod environment;
@@ -16,7 +15,6 @@ mod watch;
 use glomers_runtime::guest::{Limits, Plugin};
 use glomers_runtime::node::{CopyMethod, Node, Timeouts, new_node, require_restartable};
 
-pub use self::audit::{audit, warn_of_open_audit};
 pub use self::disk::{FileDisk, has_disk};
 pub use self::environment::{Data, Log, LogFormat, Process, file_disk};
 pub use self::reload::{Load, Reload, request_reload, version_ready};

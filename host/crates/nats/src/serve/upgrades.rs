@@ -11,7 +11,7 @@ use glomers_runtime::node::{
     Environment, FailedRestart, Node, SwapEvent, SwapOptions, has_pending_upgrade, try_restart,
     withdraw_upgrade,
 };
-use glomers_stdio::process::{Fatal, Process, audit, fallback, request_reload, swap};
+use glomers_stdio::process::{Fatal, Process, fallback, request_reload, swap};
 use tokio::task::JoinSet;
 
 use super::{FLUSH_TIMEOUT, Server};
@@ -30,25 +30,8 @@ pub(super) struct OpenUpgrade {
     pending: Option<(String, Instant)>,
     /// Whether the request is for a check of a restart, instead of a swap.
     is_trial: bool,
-    /// The outcome of the swap, while its audit runs.
-    unaudited: Option<LastSwap>,
     /// The task that sends heartbeats to the requester. Dropping the set stops it.
     _heartbeats: JoinSet<()>,
-}
-
-impl OpenUpgrade {
-    /// The outcome to send, given the node's latest one. That of a swap waits for the swap's audit.
-    fn outcome(&mut self, latest: Option<LastSwap>, audit: Poll<Option<LastSwap>>) -> Option<LastSwap> {
-        let latest = latest.filter(|_| self.has_started)?;
-        match audit {
-            _ if !latest.has_swapped() => Some(latest),
-            Poll::Ready(failure) => Some(failure.unwrap_or(latest)),
-            Poll::Pending => {
-                (self.unaudited, self.pending) = (Some(latest), None);
-                None
-            }
-        }
-    }
 }
 
 /// Continues the check of a restart, and returns its outcome when it has ended.
@@ -123,14 +106,8 @@ impl Server {
         let mut heartbeats = JoinSet::new();
         heartbeats.spawn(send_heartbeats(self.client.clone(), inbox));
         let is_trial = upgrade == Action::Trial;
-        self.upgrade_request = Some(OpenUpgrade {
-            reply,
-            has_started: false,
-            pending: None,
-            is_trial,
-            unaudited: None,
-            _heartbeats: heartbeats,
-        });
+        self.upgrade_request =
+            Some(OpenUpgrade { reply, has_started: false, pending: None, is_trial, _heartbeats: heartbeats });
         if is_trial {
             return;
         }
@@ -174,7 +151,7 @@ impl Server {
     /// Reports swaps, refusals and crashes to the status, the metrics, the health check and any open upgrade
     /// request.
     pub(super) async fn report_swaps(&mut self) {
-        let mut outcome = self.upgrade_request.as_mut().and_then(|open| open.unaudited.take());
+        let mut outcome = None::<LastSwap>;
         while let Some(event) = self.node.take_swap_event() {
             let is_check = matches!(event, SwapEvent::Checked { .. });
             let is_same_version = self.plugin.version == version_of(self.node.running_version().into());
@@ -202,9 +179,8 @@ impl Server {
                 outcome = Some(swap);
             }
         }
-        let audit = self.report_audit();
         let Some(open) = self.upgrade_request.as_mut() else { return };
-        let swap = if open.is_trial { trial(&mut self.node) } else { open.outcome(outcome, audit) };
+        let swap = if open.is_trial { trial(&mut self.node) } else { outcome.filter(|_| open.has_started) };
         let (Some(mut swap), reply) = (swap, open.reply.clone()) else { return };
         if has_pending_upgrade(&self.node) {
             (open.pending, swap.outcome) = (Some((swap.text.clone(), Instant::now())), PENDING.to_owned());
@@ -212,21 +188,6 @@ impl Server {
             (self.upgrade_request, self.last_outcome) = (None, Some((reply.clone(), swap.clone())));
         }
         self.send_outcome(reply, swap).await;
-    }
-
-    /// Continues the audit of the last swap, and reports a failure to the status and the metrics.
-    fn report_audit(&mut self) -> Poll<Option<LastSwap>> {
-        audit(&mut self.node).map(|failure| {
-            let failure = LastSwap { outcome: "failed-audit".to_owned(), text: failure? };
-            self.metrics.set_version(&self.plugin.version, Some(&failure.outcome));
-            match self.last_swap.as_mut().filter(|last| last.is_crash()) {
-                Some(crash) => {
-                    crash.text += &format!("; also, the swap has failed its audit: {}", failure.text)
-                }
-                None => self.last_swap = Some(failure.clone()),
-            }
-            Some(failure)
-        })
     }
 
     /// Reports that the node has started with its fallback instead of this version.

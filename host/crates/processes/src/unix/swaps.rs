@@ -81,10 +81,6 @@ impl Swaps {
                 self.incidents.extend(warning.map(|text| (index, SwapIncident::Unverified(text))));
                 return Some(Ok(direction.to_owned() + &text));
             }
-            SwapReport::FailedAudit(loss) => {
-                self.incidents.push((index, SwapIncident::Unverified(loss)));
-                return None;
-            }
             SwapReport::Refused(reason) => return Some(Err(direction.to_owned() + &reason)),
             SwapReport::Crashed(crash) => {
                 node.crash = Some(crash);
