@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep};
 use super::access::Access;
 use super::names::Names;
 use super::status::{self, LastSwap, Report};
-use super::upgrade::{Action, Outcome, PENDING, UNRECOVERED, UpgradeRequest, request_with_inbox};
+use super::upgrade::{Action, Outcome, PENDING, UNCHECKED, UNRECOVERED, UpgradeRequest, request_with_inbox};
 
 /// How long the command waits for a server to return.
 const MAX_OUTAGE: Duration = Duration::from_secs(30);
@@ -21,7 +21,8 @@ const MAX_ABSENCE: Duration = Duration::from_secs(10);
 
 const RETRY_INTERVAL: Duration = Duration::from_millis(200);
 
-/// A plugin can be between a change of its state and its write, so a loss must show in this many trials.
+/// A plugin can be between a change of its state and its write, so a loss must show in this many trials. A trial
+/// that could not run is repeated as often.
 const MAX_TRIALS: usize = 4;
 const TRIAL_INTERVAL: Duration = Duration::from_millis(700);
 
@@ -141,7 +142,7 @@ impl Connection {
         loop {
             let trial = self.request(node, Action::Trial, || Duration::ZERO, |_| ()).await?.swap;
             trials += 1;
-            if trial.outcome != UNRECOVERED || trials == MAX_TRIALS {
+            if ![UNRECOVERED, UNCHECKED].contains(&&*trial.outcome) || trials == MAX_TRIALS {
                 return Ok(Some(trial).filter(|it| it.outcome != "checked"));
             }
             sleep(TRIAL_INTERVAL).await;

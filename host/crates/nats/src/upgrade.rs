@@ -27,6 +27,9 @@ pub(super) const PENDING: &str = "pending";
 /// The outcome of a trial start whose state lacks some of the live one.
 pub const UNRECOVERED: &str = "unrecovered";
 
+/// The outcome of a trial start that could not run.
+pub const UNCHECKED: &str = "unchecked";
+
 /// What a node is asked to do with its file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]

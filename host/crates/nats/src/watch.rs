@@ -50,6 +50,8 @@ pub enum Reason {
     FailingCalls,
     /// A node could not restart, or would lose data if it did.
     FailingRestart,
+    /// A node could not run the check of a restart.
+    Unchecked,
 }
 
 /// The problem that has stopped an upgrade.

@@ -11,7 +11,7 @@ use clap::Args;
 use glomers_nats::connection::Connection;
 use glomers_nats::runtime;
 use glomers_nats::status::{self, Report};
-use glomers_nats::upgrade::{Action, Outcome, UNRECOVERED};
+use glomers_nats::upgrade::{Action, Outcome, UNCHECKED, UNRECOVERED};
 use glomers_nats::watch::{Reason, Stop, Tolerance, Watch};
 use signal_hook::consts::SIGINT;
 use signal_hook::{flag, low_level};
@@ -233,6 +233,9 @@ impl Cluster<'_> {
         for node in nodes {
             let Some(trial) = self.connection.failed_restart(node).await? else { continue };
             let mut text = format!("{}: {}", node.status.node, trial.text.replace(char::is_control, " "));
+            if trial.outcome == UNCHECKED {
+                return Ok(Some(Reason::Unchecked.with(text)));
+            }
             if trial.outcome == UNRECOVERED && self.arguments.force {
                 note(format_args!("--force accepts a loss on {text}"));
                 continue;

@@ -17,7 +17,7 @@ use tokio::task::JoinSet;
 use super::{FLUSH_TIMEOUT, Server};
 use crate::status::{LastSwap, PluginFile, version_of};
 use crate::upgrade::{
-    Action, MAX_SILENCE, Outcome, PENDING, RECEIPT, UNRECOVERED, UpgradeRequest, send_heartbeats,
+    Action, MAX_SILENCE, Outcome, PENDING, RECEIPT, UNCHECKED, UNRECOVERED, UpgradeRequest, send_heartbeats,
 };
 
 /// An upgrade request that has no outcome yet.
@@ -49,6 +49,9 @@ fn trial(node: &mut Node<Process>) -> Option<LastSwap> {
             UNRECOVERED,
             format!("a restart would not recover what its plugin has written: {parts}. {ADVICE}"),
         ),
+        Poll::Ready(Some(FailedRestart::Unchecked(reason))) => {
+            (UNCHECKED, format!("the node could not check a restart: {reason}. Run this command again"))
+        }
     };
     Some(LastSwap { outcome: outcome.to_owned(), text })
 }

@@ -25,6 +25,8 @@ pub enum FailedRestart {
     Crash(String),
     /// Its state would differ from the live one in these parts.
     Loss(String),
+    /// The check could not run, for this reason. That says nothing about the plugin.
+    Unchecked(String),
 }
 
 /// What the check of a restart has found.
