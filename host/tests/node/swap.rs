@@ -364,6 +364,24 @@ fn a_restart_with_data_does_not_run_the_file_that_was_rolled_back() {
 }
 
 #[test]
+fn an_idle_node_records_its_rollback_as_soon_as_it_can() {
+    let data = tempfile::tempdir().unwrap();
+    let flags = ["--data", data.path().to_str().unwrap()];
+    let mut watched = Watched::unstable('A', &flags);
+    // A file in the place of the node's directory makes every write fail, even for root.
+    let obstacle = data.path().join("n1");
+    fs::write(&obstacle, "").unwrap();
+    watched.replace_with(&unstable::version('B'));
+    watched.node.expect_logged("swapped the plugin");
+    (2..20).for_each(|number| watched.expect_id(number));
+    watched.node.expect_logged("cannot record the running version");
+    fs::remove_file(obstacle).unwrap();
+    watched.node.expect_logged("recorded the running version");
+    assert_eq!(watched.node.finish().stderr.matches("cannot record").count(), 1);
+    Watched::unstable('B', &flags).node.expect_logged("was rolled back before the restart");
+}
+
+#[test]
 fn a_state_file_of_an_earlier_release_outlasts_swaps_rollbacks_and_restarts() {
     let data = tempfile::tempdir().unwrap();
     let flags = ["--data", data.path().to_str().unwrap()];

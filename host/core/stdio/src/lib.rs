@@ -66,6 +66,7 @@ pub fn run_with(
     let output = Output::new(node.environment(), request_timeout)?;
     let reporter = mode.reports_swaps.then(Reporter::default);
     let end = serve(&mut node, &mut stop, &reload, output, reporter, after_init);
+    fallback::record_before_exit(&mut node, &reload);
     match end {
         Ok(end) => Ok(end),
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(End::Finished),
@@ -263,7 +264,7 @@ fn waits_for_input_only(node: &mut Node<Process>, reload: &Reload) -> bool {
     // A disk can finish a sync, or fail, at any time.
     file_disk(node.environment()).is_none()
         && !reload.is_ready()
-        && node.next_alarm_ns().is_none()
+        && fallback::next_alarm_ns(node, reload).is_none()
         && !node.id().is_empty()
 }
 
@@ -278,7 +279,7 @@ enum Woken {
 /// Waits for input, the next alarm, the disk, a new version of the plugin, a signal, or a closed standard
 /// output.
 fn wait(node: &mut Node<Process>, stop: &Stop, reload: &Reload) -> io::Result<Woken> {
-    let timeout = node.next_alarm_ns().map(|alarm_ns| {
+    let timeout = fallback::next_alarm_ns(node, reload).map(|alarm_ns| {
         let wait_ns = alarm_ns.saturating_sub(node.environment().now_ns());
         Timespec { tv_sec: (wait_ns / 1_000_000_000) as i64, tv_nsec: (wait_ns % 1_000_000_000) as i64 }
     });

@@ -290,6 +290,7 @@ impl Server {
 
     /// Replies to the requests that are still open, and waits until the last messages have left.
     async fn finish(&mut self) {
+        fallback::record_before_exit(&mut self.node, &self.reload);
         self.expire_requests(u64::MAX, "the node stopped before its plugin replied").await;
         let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.client.flush()).await;
     }
@@ -353,7 +354,8 @@ impl Server {
         ends_at: Option<Instant>,
     ) -> Woken {
         let now_ns = self.node.environment().now_ns();
-        let alarm_ns = self.node.next_alarm_ns().into_iter().chain(self.requests.next_deadline_ns()).min();
+        let alarm_ns = fallback::next_alarm_ns(&mut self.node, &self.reload);
+        let alarm_ns = alarm_ns.into_iter().chain(self.requests.next_deadline_ns()).min();
         let alarm = alarm_ns.map(|alarm_ns| Duration::from_nanos(alarm_ns.saturating_sub(now_ns)));
         let alarm = alarm.map(|after| Instant::now() + after).into_iter().chain(ends_at).min();
         let Inputs { messages, all_status, status, upgrade_requests, service_replies, events, warnings } =

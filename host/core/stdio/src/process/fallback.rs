@@ -19,6 +19,9 @@ use super::turn::Fatal;
 
 const PREFIX: &str = "instead-of-";
 
+/// The time between two attempts to write a record. Each may write a whole plugin to a failing disk.
+const RETRY_INTERVAL_NS: u64 = 1_000_000_000;
+
 /// The files of the versions that a node runs or may return to.
 pub(super) struct Files {
     contents: HashMap<Hash, Arc<[u8]>>,
@@ -27,11 +30,14 @@ pub(super) struct Files {
     /// The hash of the file's last version that the node has run. It differs from `running` after a rollback.
     installed: Hash,
     running: Hash,
+    /// When to try again, while the directory does not reflect `installed` and `running`.
+    retry_ns: Option<u64>,
 }
 
 impl Files {
     pub fn new(contents: &[u8], hash: Hash) -> Files {
-        Files { contents: [(hash, contents.into())].into(), latest: hash, installed: hash, running: hash }
+        let contents = [(hash, contents.into())].into();
+        Files { contents, latest: hash, installed: hash, running: hash, retry_ns: None }
     }
 
     /// Notes that the file has been read again, and forgets the versions that the node no longer needs.
@@ -88,7 +94,8 @@ pub fn restore(node: &mut Node<Process>, reload: &Reload, name: &str) -> Result<
     node.swap(now_ns, &plugin, Otherwise::Refuse).map_err(|trap| ("during startup".to_owned(), trap))
 }
 
-/// Stores the running version after a rollback, and removes it after the next swap.
+/// Stores the running version after a rollback, and removes it after the next swap. After a failure, a driver
+/// must call this again at [`next_alarm_ns`].
 pub fn record(node: &mut Node<Process>, reload: &Reload) {
     if node.environment().data_directory().is_none() {
         return;
@@ -98,17 +105,44 @@ pub fn record(node: &mut Node<Process>, reload: &Reload) {
     // A swap and its rollback can both happen between two calls of this function.
     let has_run = running == files.latest || node.rejected_version() == Some(files.latest.into());
     let current = (running, if has_run { files.latest } else { files.installed });
-    if current == (files.running, files.installed) {
+    let is_new = current != (files.running, files.installed);
+    if !is_new && files.retry_ns.is_none_or(|retry_ns| node.environment().now_ns() < retry_ns) {
         return;
     }
     (files.running, files.installed) = current;
     let name = node.id().to_owned();
     let Some(directory) = directory(node, &name).filter(|_| !name.is_empty()) else { return };
     let copy = files.contents.get(&running).filter(|_| running != files.installed);
-    if let Err(error) = replace_copy(&directory, files.installed, copy.map(|contents| &**contents)) {
-        let text = format!("cannot record the running version in {}: {error}", directory.display());
-        node.log(Level::Warn, &format!("{text}; a restart may run another one"));
+    let written = replace_copy(&directory, files.installed, copy.map(|contents| &**contents));
+    let (place, has_failed_before) = (directory.display(), files.retry_ns.is_some());
+    files.retry_ns = written.is_err().then(|| node.environment().now_ns() + RETRY_INTERVAL_NS);
+    match written {
+        Ok(()) if has_failed_before => {
+            node.log(Level::Info, &format!("recorded the running version in {place}"));
+        }
+        Err(error) if is_new => {
+            let sequel = "the node keeps trying, and until then a restart may run another one";
+            node.log(
+                Level::Warn,
+                &format!("cannot record the running version in {place}: {error}; {sequel}"),
+            );
+        }
+        _ => {}
     }
+}
+
+/// Like [`record`], but does not wait for the next attempt, because the node is about to stop.
+pub fn record_before_exit(node: &mut Node<Process>, reload: &Reload) {
+    if let Some(files) = &mut *reload.files() {
+        files.retry_ns = files.retry_ns.map(|_| 0);
+    }
+    record(node, reload);
+}
+
+/// The node's next alarm, or the next attempt of [`record`] if that is earlier.
+pub fn next_alarm_ns(node: &mut Node<Process>, reload: &Reload) -> Option<u64> {
+    let retry_ns = reload.files().as_ref().and_then(|files| files.retry_ns);
+    node.next_alarm_ns().into_iter().chain(retry_ns).min()
 }
 
 /// Stores `contents`, if given, as the fallback for the `rejected` version, and removes all other fallback
