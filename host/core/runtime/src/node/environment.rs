@@ -1,7 +1,9 @@
 //! What a driver supplies to a node: clocks, random numbers, a log, a disk and timeouts.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
+use super::core::disk_format::DiskFormat;
 use super::disk::Disk;
 use crate::guest::{Assertion, Level, Origin};
 
@@ -23,6 +25,16 @@ pub trait Environment: 'static {
     /// Whether the node's disk can hold data. If not, the node opens it only when its plugin uses it.
     fn may_have_data(&mut self, _node: &str) -> bool {
         true
+    }
+    /// The formats that the key-value services hold as far as this process knows, including those of the writes
+    /// that it has taken from the outbox. It must do no I/O, because forked copies call it too.
+    fn service_formats(&mut self) -> BTreeSet<u32> {
+        BTreeSet::new()
+    }
+    /// The format of a [version](crate::guest::Plugin::version), if the driver records formats in the services.
+    /// It must do no I/O either.
+    fn format_of(&mut self, _version: [u8; 32]) -> Option<DiskFormat> {
+        None
     }
     /// Receives an assertion that the guest declared or checked. The default only logs a failed assertion as
     /// an error.

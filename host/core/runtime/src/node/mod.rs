@@ -29,6 +29,7 @@ use self::batch::Batch;
 use self::calls::Due;
 use self::cluster_wait::{ClusterWait, InitRequest};
 use self::core::Core;
+pub use self::core::disk_format::DiskFormat;
 pub use self::environment::{Environment, Timeouts};
 use self::event::Event;
 use self::inbox::{Inbox, QueuedMessage};

@@ -2,16 +2,17 @@
 
 use std::collections::BTreeSet;
 
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 use super::super::Environment;
 use super::super::disk::{Change, FORMAT_KEY};
 use super::Core;
 
-/// The key `disk` of a `declare` message.
-#[derive(Clone, Deserialize)]
+/// The key `disk` of a `declare` message. It covers the plugin's data on its disk and in the key-value services.
+#[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(in crate::node) struct DiskFormat {
+pub struct DiskFormat {
+    /// The format that the plugin writes.
     pub writes: u32,
     /// The other formats that the plugin reads.
     #[serde(default)]
@@ -22,8 +23,24 @@ impl DiskFormat {
     /// The format of a plugin that declares none.
     pub const FIRST: DiskFormat = DiskFormat { writes: 1, reads: Vec::new() };
 
+    /// Whether the plugin reads data in this format.
     pub fn reads(&self, format: u32) -> bool {
         format == self.writes || self.reads.contains(&format)
+    }
+
+    /// All formats that the plugin reads, including the one that it writes.
+    pub fn readable(&self) -> impl Iterator<Item = u32> {
+        self.reads.iter().copied().chain([self.writes])
+    }
+
+    /// Explains that the plugin does not read `format` of the data in `place`. The text lacks its subject.
+    pub fn describe_unread(&self, format: u32, place: &str) -> String {
+        format!(
+            "does not read format {format} of {place}. Run a version that does. If this one can read it, declare \
+             that at the beginning of its `init`: send `operator` the message {{\"type\": \"declare\", \
+             \"disk\": {{\"writes\": {}, \"reads\": [{format}]}}}}",
+            self.writes
+        )
     }
 }
 
