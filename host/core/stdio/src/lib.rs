@@ -32,7 +32,7 @@ use self::keyboard::Keyboard;
 use self::output::Output;
 use self::process::{
     End, Fatal, Options, Process, READER_CLOSED, Reload, Stop, fallback, file_disk, finish_syncs, fire,
-    report_fatal, swap, version_ready,
+    report_fatal, swap, take_version, version_ready,
 };
 use self::swap_reports::Reporter;
 pub use self::swap_reports::{Crash, SwapReport};
@@ -103,7 +103,7 @@ fn serve(
     }
     loop {
         let mut handled = match woken {
-            Woken::Version => swap(node, reload).map(drop),
+            Woken::Version => take_version(reload).map_or(Ok(()), |version| swap(node, reload, version)),
             _ => Ok(()),
         };
         handled = handled.and_then(|()| finish_syncs(node));

@@ -7,6 +7,7 @@
 #![cfg(unix)]
 
 mod access;
+mod admission;
 pub mod connection;
 mod counters;
 mod credentials;

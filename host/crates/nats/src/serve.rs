@@ -4,6 +4,7 @@
 //! still responds to the server's pings while the plugin handles a slow event.
 
 mod clients;
+mod formats;
 mod reporting;
 mod upgrades;
 
@@ -28,6 +29,7 @@ use tokio::net::UnixStream;
 use tokio::sync::mpsc;
 use tokio::time::sleep_until;
 
+use self::formats::{Formats, Verdict};
 use self::upgrades::OpenUpgrade;
 use super::access::{Access, Events, server_name};
 use super::health::Health;
@@ -101,13 +103,15 @@ pub(super) async fn serve(
         client.subscribe(subject).await.context("cannot subscribe to the node's NATS subject")
     };
     let messages = Inbox::of(subscribe(names.subject(&member.node).expect("a node has a subject")).await?);
+    // This subscription comes first, so that it gets every request for which the server finds a subscriber.
+    let format_requests = subscribe(names.status(&member.node)).await?;
     let (all_status, status) =
         (subscribe(names.all_status()).await?, subscribe(names.status(&member.node)).await?);
     let upgrade_requests = subscribe(names.upgrade(&member.node)).await?;
     duplicates::watch(&client, &names, &member.node, health.clone(), warn.clone()).await?;
     let jetstream = JetStream::new(client.clone(), options.js_domain.clone());
     let folder = data.map(|data| data.join(file_name(&member.node)));
-    let owner = Owner { list: Some(list), folder, health: health.clone() };
+    let owner = Owner { list: Some(list), folder, health: health.clone(), ..Owner::default() };
     let (services, service_replies) =
         Services::new(&jetstream, &member.cluster, metrics.clone(), &owner, &warn);
     let wire = Wire::new(client.clone(), names.clone(), &member.node, &member.nodes, metrics.clone());
@@ -122,6 +126,7 @@ pub(super) async fn serve(
         has_called_clients: false,
         disk_loss: None,
         services,
+        formats: Formats::default(),
         metrics,
         health,
         reload,
@@ -135,7 +140,7 @@ pub(super) async fn serve(
         began: Instant::now(),
         connection_error: String::new(),
     };
-    server.run(&stopped).await
+    server.run(&stopped, format_requests).await
 }
 
 /// Waits for the first connection to a server, and logs each new reason why it fails.
@@ -195,6 +200,7 @@ struct Server {
     /// Set once the node has found that its disk file was removed or replaced.
     disk_loss: Option<String>,
     services: Services,
+    formats: Formats,
     metrics: Metrics,
     health: Health,
     reload: Reload,
@@ -235,17 +241,24 @@ enum Woken {
     Warning(String),
     /// There is a new version of the plugin.
     Version,
+    /// The admission of a new version has ended.
+    Admission(Verdict),
     /// A timer or a deadline is due, or the disk has finished a sync.
     Alarm,
     Stop,
 }
 
 impl Server {
-    async fn run(&mut self, stopped: &UnixStream) -> Result<End> {
+    async fn run(&mut self, stopped: &UnixStream, format_requests: Subscriber) -> Result<End> {
         let version = async_socket(version_ready(&self.reload))?;
         let mut disk = None;
         let mut ends_at = None;
-        let (file, mut handled) = (self.plugin.version.clone(), self.start());
+        let file = self.plugin.version.clone();
+        let mut handled = fallback::restore(&mut self.node, &self.reload, &self.member.node);
+        if handled.is_ok() {
+            self.admit_start(format_requests).await?;
+            handled = self.start();
+        }
         self.report_swaps().await;
         if self.plugin.version != file {
             self.report_earlier_rollback(file);
@@ -331,7 +344,6 @@ impl Server {
     /// incarnation from earlier ones.
     fn start(&mut self) -> Result<(), Fatal> {
         let Member { node, nodes, .. } = &self.member;
-        fallback::restore(&mut self.node, &self.reload, node)?;
         let body = serde_json::json!({"type": "init", "node_id": node, "node_ids": nodes}).to_string();
         let client = format!("c{}", getrandom::u32().expect("the operating system has random numbers"));
         self.wire.ignore(&client);
@@ -360,9 +372,11 @@ impl Server {
         let alarm = alarm.map(|after| Instant::now() + after).into_iter().chain(ends_at).min();
         let Inputs { messages, all_status, status, upgrade_requests, service_replies, events, warnings } =
             &mut self.inputs;
+        let admission = &mut self.formats.admission;
         tokio::select! {
             () = wait_readable(stopped), if ends_at.is_none() => Woken::Stop,
-            () = wait_readable(version) => Woken::Version,
+            () = wait_readable(version), if admission.is_empty() => Woken::Version,
+            Some(verdict) = admission.join_next() => Woken::Admission(verdict.expect("an admission does not panic")),
             () = async { wait_readable(disk.expect("it is there")).await }, if disk.is_some() => Woken::Alarm,
             Some(answer) = service_replies.recv() => Woken::ServiceReply(answer),
             Some(event) = events.recv() => Woken::Connection(event),
@@ -376,6 +390,7 @@ impl Server {
     }
 
     async fn handle(&mut self, woken: Woken, is_ending: bool) -> Result<(), Fatal> {
+        self.update_service_formats();
         match woken {
             Woken::Message(message) => {
                 self.receive(&message, is_ending).await?;
@@ -408,7 +423,8 @@ impl Server {
             Woken::Connection(event) => self.log_connection_event(&event),
             Woken::Warning(warning) => self.node.log(Level::Warn, &warning),
             Woken::UpgradeRequest(upgrade_request) => self.start_upgrade(upgrade_request).await?,
-            Woken::Version => self.swap_to_new_version()?,
+            Woken::Version => self.admit_new_version()?,
+            Woken::Admission(verdict) => self.end_admission(verdict).await?,
             Woken::Alarm | Woken::Stop => {}
         }
         self.expire_upgrade().await?;
@@ -497,13 +513,14 @@ impl Server {
 
     /// Sends the messages in the node's outbox, and counts those that are lost.
     async fn send(&mut self) {
-        let Server { node, member, wire, services, metrics, health, .. } = self;
+        self.update_running_format();
+        let Server { node, member, wire, services, formats, metrics, health, .. } = self;
         let (outbox, mut lost) = (node.outbox(), Vec::new());
         for (dest, body) in outbox.messages() {
             if member.nodes.iter().any(|node| node == dest) {
                 health.lock().calls.open_call(Instant::now(), dest, body);
             }
-            if services.call(dest, body) {
+            if services.call(dest, body, &formats.of_outbox) {
                 metrics.sent(metrics::SERVICE);
             } else if let Err(reason) = wire.send(dest, body).await {
                 wire.send_error_for(dest, body, reason).await;

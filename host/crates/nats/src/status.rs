@@ -92,6 +92,12 @@ pub struct Report {
     /// The plugin file, if the report is from [`reports_with_files`].
     #[serde(skip_serializing_if = "Option::is_none")]
     pub file: Option<PluginFile>,
+    /// In such a report, whether the node knows that a plugin has written to a key-value service.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_service_data: bool,
+    /// In such a report, whether the version that the node has read last declares no format.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_undeclared: bool,
 }
 
 /// The present contents of a node's plugin file.

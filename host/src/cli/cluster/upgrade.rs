@@ -129,7 +129,12 @@ async fn upgrade_nodes(arguments: &Arguments) -> Result<ExitCode> {
     let finish = "if requests fail only because two versions run, run this command with --finish for all nodes. It \
         swaps the remaining ones, abandons no work, and judges the requests at the end";
     let failure = stop.as_ref().map(|stop| format!("the upgrade failed: {}", stop.text));
-    for line in failure.into_iter().chain(advice).chain(may_finish.then(|| finish.to_owned())) {
+    let outcome = |report: &Report| cluster.progress.outcomes.get(&report.status.node).map(String::as_str);
+    let tried = after.iter().filter(|it| matches!(outcome(it), Some("swapped" | "forced" | "checked")));
+    let unchecked = versions::unchecked_formats(tried, &after);
+    for line in
+        unchecked.into_iter().chain(failure).chain(advice).chain(may_finish.then(|| finish.to_owned()))
+    {
         note(format_args!("{}", line.replace(char::is_control, " ")));
     }
     if arguments.json {

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use glomers_nats::status::Report;
+use glomers_protocol::HOST;
 
 const UNREADABLE: &str = "an unreadable file";
 
@@ -61,7 +62,8 @@ pub(super) fn advice_after_failure(before: &[Report], after: &[Report]) -> Optio
         }
     }));
     let advice = "Unless you finish this upgrade, restore the previous file on these nodes, and run this \
-        command again if any node has swapped. But do not restore a file that cannot read its node's disk";
+        command again if any node has swapped. But do not restore a file that cannot read its node's disk or the \
+        services' data";
     (!groups.is_empty()).then(|| format!("a restart would run {}. {advice}", groups.join(", and ")))
 }
 
@@ -74,4 +76,18 @@ pub(super) fn advice_after_success<'a>(reports: impl Iterator<Item = &'a Report>
     let advice = "Keep the new version in a file outside the cache, and pass its path to --plugin";
     (!groups.is_empty())
         .then(|| format!("a restart would revert this upgrade, and run {}. {advice}", groups.join(", and ")))
+}
+
+/// Says what the command could not check, if the nodes that it has `tried` share data without a declared format.
+pub(super) fn unchecked_formats<'a>(
+    mut tried: impl Iterator<Item = &'a Report>,
+    all: &[Report],
+) -> Option<String> {
+    (tried.any(|it| it.is_undeclared) && all.iter().any(|it| it.has_service_data)).then(|| {
+        format!(
+            "the plugin writes to a key-value service and declares no format, so this command has not checked that \
+             the old and the new version read each other's values. Test that with `{HOST} test -w WORKLOAD --plugin \
+             OLD.wasm --nemesis swap=NEW.wasm`, and declare the formats with the key `disk` of a `declare` message"
+        )
+    })
 }

@@ -1,6 +1,7 @@
 //! The [`Environment`] of a node that runs in real time. The simulator and transcript tests have their own,
 //! in virtual time.
 
+use std::collections::{BTreeSet, HashMap};
 use std::io::{self, Write};
 use std::path::PathBuf;
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
@@ -8,7 +9,7 @@ use std::time::{Instant, SystemTime, UNIX_EPOCH};
 use glomers_protocol::file_name;
 use glomers_runtime::guest::{Level, Origin, Trap};
 use glomers_runtime::node::disk::{Disk, DiskLimits, Memory};
-use glomers_runtime::node::{Environment, log_prefix};
+use glomers_runtime::node::{DiskFormat, Environment, log_prefix};
 use serde_json::json;
 
 use super::copy;
@@ -22,6 +23,18 @@ pub struct Process {
     data: Data,
     disk: Option<NodeDisk>,
     allows_memory_disk: bool,
+    /// What the driver knows of the services' formats. It stays empty if the driver has no services.
+    pub formats: Formats,
+}
+
+/// The facts with which a node refuses a version that cannot read the services' data. They are plain values,
+/// because a forked copy cannot take a lock that another thread held.
+#[derive(Default)]
+pub struct Formats {
+    /// See [`Environment::service_formats`].
+    pub in_services: BTreeSet<u32>,
+    /// See [`Environment::format_of`].
+    pub by_version: HashMap<[u8; 32], DiskFormat>,
 }
 
 /// The options of the log on standard error.
@@ -59,7 +72,14 @@ enum NodeDisk {
 
 impl Process {
     pub(super) fn new(log: Log, data: Data) -> Process {
-        Process { started: Instant::now(), log, data, disk: None, allows_memory_disk: true }
+        Process {
+            started: Instant::now(),
+            log,
+            data,
+            disk: None,
+            allows_memory_disk: true,
+            formats: Formats::default(),
+        }
     }
 
     /// Makes the plugin's first use of the disk fail, unless there is a data directory. Its imports cannot
@@ -114,6 +134,14 @@ impl Environment for Process {
 
     fn may_have_data(&mut self, node: &str) -> bool {
         self.disk.is_some() || self.data.directory.as_ref().is_some_and(|it| has_disk(it, node))
+    }
+
+    fn service_formats(&mut self) -> BTreeSet<u32> {
+        self.formats.in_services.clone()
+    }
+
+    fn format_of(&mut self, version: [u8; 32]) -> Option<DiskFormat> {
+        self.formats.by_version.get(&version).cloned()
     }
 
     fn disk(&mut self, node: &str) -> Result<&mut dyn Disk, String> {

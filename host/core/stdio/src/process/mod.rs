@@ -16,8 +16,8 @@ use glomers_runtime::guest::{Limits, Plugin};
 use glomers_runtime::node::{CopyMethod, Node, Timeouts, new_node, require_restartable};
 
 pub use self::disk::{FileDisk, has_disk};
-pub use self::environment::{Data, Log, LogFormat, Process, file_disk};
-pub use self::reload::{Load, Reload, request_reload, version_ready};
+pub use self::environment::{Data, Formats, Log, LogFormat, Process, file_disk};
+pub use self::reload::{Load, Reload, Version, request_reload, take_version, version_ready};
 pub(crate) use self::stop::READER_CLOSED;
 pub use self::stop::Stop;
 pub use self::turn::{Fatal, finish_syncs, fire, report_fatal, swap};

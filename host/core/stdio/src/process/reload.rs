@@ -58,9 +58,10 @@ fn compile(load: &SharedLoad, contents: &[u8]) -> Result<Plugin> {
 }
 
 /// The result of one reload, with the options for its swap.
-pub(crate) struct Version {
+pub struct Version {
     /// The compiled plugin and the file's contents, or the error from reading or compiling the file.
     pub plugin: Result<(Plugin, Arc<[u8]>)>,
+    /// The options of the swap.
     pub options: SwapOptions,
 }
 
@@ -147,13 +148,13 @@ impl Reload {
     pub(crate) fn is_ready(&self) -> bool {
         self.is_ready.load(SeqCst)
     }
+}
 
-    /// Takes the result of the latest reload, and discards any earlier ones.
-    pub(crate) fn take(&self) -> Option<Version> {
-        self.is_ready.store(false, SeqCst);
-        let _ = (&self.ready).read(&mut [0; 64]);
-        self.versions.try_iter().last()
-    }
+/// Takes the result of the latest reload, and discards any earlier ones.
+pub fn take_version(reload: &Reload) -> Option<Version> {
+    reload.is_ready.store(false, SeqCst);
+    let _ = (&reload.ready).read(&mut [0; 64]);
+    reload.versions.try_iter().last()
 }
 
 /// Asks the reload thread to read and compile the file, as a signal does.

@@ -1,7 +1,7 @@
 //! A node's work between messages: it completes disk syncs, fires timers, and swaps its plugin.
 
 use glomers_runtime::guest::{Level, Origin, Trap};
-use glomers_runtime::node::{Environment, Node, SwapOptions, is_start_refused};
+use glomers_runtime::node::{Environment, Node, is_start_refused};
 
 use super::disk::FileDisk;
 use super::environment::{Process, file_disk};
@@ -11,10 +11,12 @@ use super::reload::{Reload, Version};
 /// A description of what the node was doing, and the trap that ended its plugin.
 pub type Fatal = (String, Trap);
 
-/// Switches to a new version of the plugin, or logs why it cannot. Returns the options of that swap, if there
-/// was a version.
-pub fn swap(node: &mut Node<Process>, reload: &Reload) -> Result<Option<SwapOptions>, Fatal> {
-    let Some(Version { plugin, options }) = reload.take() else { return Ok(None) };
+/// Switches to a new version of the plugin, or logs why it cannot.
+pub fn swap(
+    node: &mut Node<Process>,
+    reload: &Reload,
+    Version { plugin, options }: Version,
+) -> Result<(), Fatal> {
     match plugin {
         Ok((plugin, contents)) => {
             if let Some(files) = reload.files().as_mut().filter(|_| !options.is_check) {
@@ -27,7 +29,7 @@ pub fn swap(node: &mut Node<Process>, reload: &Reload) -> Result<Option<SwapOpti
         }
         Err(error) => node.refuse_swap(format!("{error:#}")),
     }
-    Ok(Some(options))
+    Ok(())
 }
 
 /// Reports completed disk syncs to the node. A disk failure ends the node.

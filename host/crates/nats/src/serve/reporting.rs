@@ -11,7 +11,7 @@ use super::{FLUSH_TIMEOUT, Server};
 use crate::access::server_name;
 use crate::request_types::RequestTypes;
 use crate::status::{Report, Status, WITH_FILE};
-use crate::{duplicates, wire};
+use crate::{admission, duplicates, wire};
 
 impl Server {
     /// Counts lost messages. To avoid flooding the log, it warns only when the total reaches another power of
@@ -71,6 +71,10 @@ impl Server {
 
     pub(super) async fn reply_with_status(&mut self, request: Message) -> Result<(), Fatal> {
         let Some(inbox) = request.reply.filter(|it| self.names.may_reply_to(it)) else { return Ok(()) };
+        // Another task replies to this request.
+        if request.payload == admission::REQUEST {
+            return Ok(());
+        }
         if request.payload == duplicates::IDENTIFY {
             let reply = self.client.publish(inbox, duplicates::identity(&self.client).into());
             let _ = tokio::time::timeout(FLUSH_TIMEOUT, reply).await;
@@ -111,6 +115,8 @@ impl Server {
             calls,
             version_age_ms: self.version_changed.map(|at| at.elapsed().as_millis() as u64),
             file: is_for_upgrade.then(|| self.plugin_file()),
+            has_service_data: is_for_upgrade && self.services.hold_data(),
+            is_undeclared: is_for_upgrade && self.formats.is_undeclared,
             errors: self.metrics.errors().clone(),
         };
         let mut text = serde_json::to_vec(&report).expect("it is JSON");

@@ -11,7 +11,7 @@ use glomers_runtime::node::{
     Environment, FailedRestart, Node, SwapEvent, SwapOptions, has_pending_upgrade, try_restart,
     withdraw_upgrade,
 };
-use glomers_stdio::process::{Fatal, Process, fallback, request_reload, swap};
+use glomers_stdio::process::{Fatal, Process, Version, fallback, request_reload, swap};
 use tokio::task::JoinSet;
 
 use super::{FLUSH_TIMEOUT, Server};
@@ -142,13 +142,12 @@ impl Server {
         withdraw_upgrade(&mut self.node, now_ns).map_err(|trap| ("during a hot swap".to_owned(), trap))
     }
 
-    /// Swaps to the version that has been compiled.
-    pub(super) fn swap_to_new_version(&mut self) -> Result<(), Fatal> {
-        let options = swap(&mut self.node, &self.reload)?;
+    /// Swaps to a version, or reports why it cannot be used.
+    pub(super) fn swap_to(&mut self, version: Version) -> Result<(), Fatal> {
         if let Some(upgrade_request) = &mut self.upgrade_request {
-            upgrade_request.has_started |= options.is_some_and(|options| options.is_upgrade);
+            upgrade_request.has_started |= version.options.is_upgrade;
         }
-        Ok(())
+        swap(&mut self.node, &self.reload, version)
     }
 
     /// Reports swaps, refusals and crashes to the status, the metrics, the health check and any open upgrade
@@ -184,12 +183,19 @@ impl Server {
         }
         let Some(open) = self.upgrade_request.as_mut() else { return };
         let swap = if open.is_trial { trial(&mut self.node) } else { outcome.filter(|_| open.has_started) };
-        let (Some(mut swap), reply) = (swap, open.reply.clone()) else { return };
-        if has_pending_upgrade(&self.node) {
-            (open.pending, swap.outcome) = (Some((swap.text.clone(), Instant::now())), PENDING.to_owned());
-        } else {
-            (self.upgrade_request, self.last_outcome) = (None, Some((reply.clone(), swap.clone())));
+        let Some(LastSwap { outcome, text }) = swap else { return };
+        if !has_pending_upgrade(&self.node) {
+            return self.end_upgrade(LastSwap { outcome, text }).await;
         }
+        open.pending = Some((text.clone(), Instant::now()));
+        let reply = open.reply.clone();
+        self.send_outcome(reply, LastSwap { outcome: PENDING.to_owned(), text }).await;
+    }
+
+    /// Sends the final outcome of the open upgrade request, if there is one.
+    pub(super) async fn end_upgrade(&mut self, swap: LastSwap) {
+        let Some(OpenUpgrade { reply, .. }) = self.upgrade_request.take() else { return };
+        self.last_outcome = Some((reply.clone(), swap.clone()));
         self.send_outcome(reply, swap).await;
     }
 

@@ -30,6 +30,9 @@ const MARK: &str = "_mark";
 /// The key of a random number that distinguishes the bucket from any that replaces it.
 pub(super) const ID: &str = "_id";
 
+/// The key of the list of formats in which plugins have written to the bucket.
+pub(super) const FORMATS: &str = "_formats";
+
 /// JetStream's error codes for a conditional write whose key has changed, or has another write in flight.
 const WRONG_LAST_SEQUENCE: [u32; 2] = [10071, 10164];
 
@@ -89,6 +92,8 @@ pub(super) struct KeyView {
     pub up_to: u64,
     /// The bucket's [`ID`], or 0 if the replica has none.
     pub id: u64,
+    /// The entry of [`FORMATS`]. It is at least as new as it was when `entry` was written.
+    pub formats: Option<Entry>,
 }
 
 /// The last entry of a key.
@@ -176,7 +181,7 @@ impl Bucket {
     }
 
     fn subject(&self, key: &str) -> String {
-        format!("$KV.{}.{key}", self.name)
+        subject(&self.name, key)
     }
 
     /// The hash under which to store a key that is too long for a subject; `None` if the key fits.
@@ -242,10 +247,11 @@ impl Bucket {
     /// Returns a key's value, and first writes `value` if it has none. The write is conditional, so a stale
     /// leader cannot make a key look absent.
     pub async fn get_or_insert(&self, key: &str, value: &str) -> Result<String, Failure> {
-        let number = match self.read_from_leader(key).await.ok_or(Failure::Absent)?.entry {
-            Some(Entry { value: Some(stored), .. }) => return Ok(stored),
-            entry => entry.map_or(0, |entry| entry.number),
-        };
+        let number =
+            match read_from_leader(&self.jetstream, &self.name, key).await.ok_or(Failure::Absent)?.entry {
+                Some(Entry { value: Some(stored), .. }) => return Ok(stored),
+                entry => entry.map_or(0, |entry| entry.number),
+            };
         self.write(key, value, Some(number)).await.map(|_| value.to_owned())
     }
 
@@ -256,27 +262,20 @@ impl Bucket {
         if !self.is_replicated {
             return self.read(key, has_id).await;
         }
+        let from_leader = |key| read_from_leader(&self.jetstream, &self.name, key);
         let (replica, leader) =
-            tokio::try_join!(self.read(key, has_id), async { Ok(self.read_from_leader(key).await) })?;
-        Ok(replica.zip(leader).map(|(replica, leader)| KeyView {
+            tokio::try_join!(self.read(key, has_id), async { Ok(from_leader(key).await) })?;
+        let Some((mut replica, leader)) = replica.zip(leader) else { return Ok(None) };
+        // An entry that the replica lacks may have a format that it lacks too.
+        if leader.up_to > replica.up_to {
+            let Some(newer) = from_leader(FORMATS).await else { return Ok(None) };
+            replica.formats = newer.entry;
+        }
+        Ok(Some(KeyView {
             up_to: replica.up_to.max(leader.up_to),
-            id: replica.id,
             entry: leader.entry.into_iter().chain(replica.entry).max_by_key(|entry| entry.number),
+            ..replica
         }))
-    }
-
-    /// Reads a key from the stream's leader. Returns `None` if no leader replies in time.
-    async fn read_from_leader(&self, key: &str) -> Option<KeyView> {
-        let payload = json!({"last_by_subj": self.subject(key)}).to_string();
-        let request = Request::new().payload(payload.into()).timeout(Some(LEADER_TIMEOUT));
-        let subject = self.jetstream.api_subject(&format!("STREAM.MSG.GET.KV_{}", self.name));
-        let reply = self.jetstream.client.send_request(subject, request).await.ok()?;
-        let reply: Reply = serde_json::from_slice(&reply.payload).ok()?;
-        let Some(StoredMessage { seq, data }) = reply.message else {
-            return (reply.error?.err_code == NO_MESSAGE_FOUND).then(KeyView::default);
-        };
-        let value = data.and_then(|data| String::from_utf8(BASE64_STANDARD.decode(data).ok()?).ok());
-        Some(KeyView { entry: Some(Entry { number: seq, value }), up_to: seq, id: 0 })
     }
 
     /// Reads a key from any replica. Returns `None` if the replica does not reply in time.
@@ -284,7 +283,7 @@ impl Bucket {
         let (answer, answered) = oneshot::channel();
         let number = self.reads.lock().unwrap_or_else(PoisonError::into_inner).open(answer);
         // The second key gives the reply a log position even if the first does not exist.
-        let keys = [key, if has_id { ID } else { MARK }].map(|key| self.subject(key));
+        let keys = [key, if has_id { ID } else { MARK }, FORMATS].map(|key| self.subject(key));
         let request = json!({"multi_last": keys, "batch": keys.len()}).to_string();
         let subject = self.jetstream.api_subject(&format!("DIRECT.GET.KV_{}", self.name));
         let sent = self
@@ -303,6 +302,24 @@ impl Bucket {
             _ => Ok(None),
         }
     }
+}
+
+/// Reads a key of the bucket `name` from the stream's leader. Returns `None` if no leader replies in time.
+pub(super) async fn read_from_leader(jetstream: &JetStream, name: &str, key: &str) -> Option<KeyView> {
+    let payload = json!({"last_by_subj": subject(name, key)}).to_string();
+    let request = Request::new().payload(payload.into()).timeout(Some(LEADER_TIMEOUT));
+    let subject = jetstream.api_subject(&format!("STREAM.MSG.GET.KV_{name}"));
+    let reply = jetstream.client.send_request(subject, request).await.ok()?;
+    let reply: Reply = serde_json::from_slice(&reply.payload).ok()?;
+    let Some(StoredMessage { seq, data }) = reply.message else {
+        return (reply.error?.err_code == NO_MESSAGE_FOUND).then(KeyView::default);
+    };
+    let value = data.and_then(|data| String::from_utf8(BASE64_STANDARD.decode(data).ok()?).ok());
+    Some(KeyView { entry: Some(Entry { number: seq, value }), up_to: seq, ..KeyView::default() })
+}
+
+fn subject(bucket: &str, key: &str) -> String {
+    format!("$KV.{bucket}.{key}")
 }
 
 impl Reads {
@@ -328,6 +345,9 @@ impl Reads {
             String::from_utf8(message.payload.to_vec()).ok().filter(|_| header("KV-Operation").is_none());
         match header("Nats-Subject")?.rsplit('.').next() {
             Some(MARK | ID) => view.id = value?.parse().ok()?,
+            Some(FORMATS) => {
+                view.formats = Some(Entry { number: header("Nats-Sequence")?.parse().ok()?, value })
+            }
             _ => view.entry = Some(Entry { number: header("Nats-Sequence")?.parse().ok()?, value }),
         }
         Some(())

@@ -1,5 +1,5 @@
 //! Decides whether a service may use its bucket. The bucket must be the one that this node has used, with all
-//! of its log, the same `--nodes` and safe settings.
+//! of its log, the same `--nodes`, safe settings, and only formats that the plugin reads.
 //!
 //! A check runs before the first call on each connection, when a reply looks wrong, and regularly.
 
@@ -35,7 +35,7 @@ impl Service {
         self.position.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn is_used(&self) -> bool {
+    pub(super) fn is_used(&self) -> bool {
         let position = self.position();
         position.id != 0 || position.seen != 0
     }
@@ -131,6 +131,9 @@ impl Service {
         // so only a mark can confirm it.
         if !checks.has_passed || info["state"]["last_seq"].as_u64() < Some(seen) {
             self.end(bucket).await?;
+        }
+        if self.has_values() {
+            self.check_formats(bucket, checks.has_passed).await?;
         }
         let Some(list) = self.owner.list.as_ref().filter(|_| !checks.has_passed) else { return Ok(()) };
         let stored = unless_full(bucket.get_or_insert(NODES, &list.current).await)?;

@@ -12,6 +12,7 @@
 
 mod bucket;
 mod checks;
+mod formats;
 mod jetstream;
 mod position;
 mod setup;
@@ -30,6 +31,8 @@ use tokio::sync::{Mutex, OnceCell, Semaphore, mpsc};
 
 use self::bucket::{Bucket, Entry, Failure, KeyView};
 use self::checks::Checks;
+pub(super) use self::formats::Contents;
+use self::formats::{Formats, RunningFormat};
 pub(super) use self::jetstream::JetStream;
 use self::position::Position;
 use super::health::Health;
@@ -85,6 +88,7 @@ pub(super) struct Owner {
     /// Its directory under `--data`.
     pub folder: Option<PathBuf>,
     pub health: Health,
+    pub format: RunningFormat,
 }
 
 /// One node's handle to the four services.
@@ -121,9 +125,11 @@ impl Services {
         )
     }
 
-    /// Starts a service call in the background. Returns `false` if `service` is not the name of a service.
-    pub fn call(&self, service: &str, body: &str) -> bool {
+    /// Starts a service call in the background. Returns `false` if `service` is not the name of a service. If
+    /// the call is a write, its value has one of these `formats`.
+    pub fn call(&self, service: &str, body: &str, formats: &[u32]) -> bool {
         let Some(index) = NAMES.iter().position(|name| *name == service) else { return false };
+        self.all[index].note_call(body, formats);
         let (this, body) = (self.clone(), body.to_owned());
         tokio::spawn(async move {
             let began = Instant::now();
@@ -195,6 +201,9 @@ pub struct Service {
     /// The sequence number of the latest mark, and the time at which its write began.
     mark: Mutex<(u64, Instant)>,
     checks: Mutex<Checks>,
+    formats: std::sync::Mutex<Formats>,
+    /// Held while a call updates the bucket's list of formats.
+    recording: Mutex<()>,
     /// The number of the connection on which the last check passed, or `u64::MAX`.
     checked_on: AtomicU64,
     warn: mpsc::Sender<String>,
@@ -234,6 +243,8 @@ impl Service {
             file,
             mark: Mutex::new((0, Instant::now())),
             checks: Mutex::default(),
+            formats: std::sync::Mutex::default(),
+            recording: Mutex::default(),
             checked_on: AtomicU64::new(u64::MAX),
             warn,
             warned: std::sync::Mutex::default(),
@@ -380,6 +391,7 @@ impl Service {
         value: &Value,
         expected: Option<u64>,
     ) -> Result<u64, Failure> {
+        self.record_formats(bucket).await?;
         match self.append(bucket, bucket.write(key, &value.to_string(), expected)).await {
             // The write that reveals a loss has taken effect.
             Err(Failure::Refused(loss)) => Err(Failure::Unknown(loss)),
@@ -415,7 +427,10 @@ impl Service {
             };
             match seen {
                 Ok(Some(seen)) if seen.id != id => self.check().await?,
-                Ok(Some(seen)) if seen.up_to >= *at_least => return Ok(seen),
+                Ok(Some(seen)) if seen.up_to >= *at_least => {
+                    self.observe_formats(seen.formats.as_ref())?;
+                    return self.ensure_readable().map(|()| seen);
+                }
                 Ok(Some(_)) if checked.elapsed() >= MAX_LAG => {
                     if let Ok(Ok(end)) = tokio::time::timeout(MARK_TIMEOUT, self.mark(bucket)).await {
                         *at_least = end.min(*at_least);
