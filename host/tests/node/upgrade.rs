@@ -1,5 +1,6 @@
 //! `host cluster upgrade` on three real nodes.
 
+mod formats;
 #[cfg(target_os = "linux")]
 mod rehearsals;
 mod results;
@@ -189,6 +190,27 @@ fn a_check_changes_nothing_and_a_refusal_stops_the_upgrade_until_it_is_forced() 
         cluster.distribute(b"half a file");
         assert!(cluster.upgrade("", 1).contains("cannot use"));
         assert!(cluster.upgrade("n1 n4", 1).contains(r#"0 processes respond as "n4""#));
+    });
+}
+
+#[test]
+#[ignore = "suite: nats"]
+fn an_idle_node_records_its_rollback_as_soon_as_it_can() {
+    tools::with_nats(|program| {
+        let data = tempfile::tempdir().unwrap();
+        let [old, new] = ['B', 'C'].map(|letter| unstable::version_of("orders", letter));
+        let mut cluster =
+            Cluster::start(Servers::start(program, 1), &old, &["--data", data.path().to_str().unwrap()]);
+        cluster.distribute(&new);
+        cluster.upgrade("--watch-for 0s n1", 0);
+        // A directory in the place of the record makes its write fail, even for root.
+        let record = data.path().join(format!("glomers/n1/instead-of-{}.wasm", blake3::hash(&new)));
+        fs::create_dir(&record).unwrap();
+        cluster.send("n1", &["crash"]);
+        cluster.nodes[0].expect_logged("cannot record the running version");
+        fs::remove_dir(&record).unwrap();
+        cluster.nodes[0].expect_logged("recorded the running version");
+        assert!(fs::read(record).unwrap() == old);
     });
 }
 
