@@ -32,7 +32,7 @@ use self::keyboard::Keyboard;
 use self::output::Output;
 use self::process::{
     End, Fatal, Options, Process, READER_CLOSED, Reload, Stop, fallback, file_disk, finish_syncs, fire,
-    report_fatal, swap, version_ready,
+    report_fatal, swap, take_version, version_ready,
 };
 use self::swap_reports::Reporter;
 pub use self::swap_reports::{Crash, SwapReport};
@@ -66,7 +66,7 @@ pub fn run_with(
     let output = Output::new(node.environment(), request_timeout)?;
     let reporter = mode.reports_swaps.then(Reporter::default);
     let end = serve(&mut node, &mut stop, &reload, output, reporter, after_init);
-    process::warn_of_open_audit(&mut node);
+    fallback::record_before_exit(&mut node, &reload);
     match end {
         Ok(end) => Ok(end),
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(End::Finished),
@@ -103,7 +103,7 @@ fn serve(
     }
     loop {
         let mut handled = match woken {
-            Woken::Version => swap(node, reload).map(drop),
+            Woken::Version => take_version(reload).map_or(Ok(()), |version| swap(node, reload, version)),
             _ => Ok(()),
         };
         handled = handled.and_then(|()| finish_syncs(node));
@@ -118,8 +118,7 @@ fn serve(
         }
         handled = handled.and_then(|()| fire(node));
         output.flush(node, reload)?;
-        let audit = process::audit(node);
-        reporter.iter_mut().try_for_each(|reporter| reporter.report(node, &audit))?;
+        reporter.iter_mut().try_for_each(|reporter| reporter.report(node))?;
         if let Err(fatal) = handled {
             let id = node.id().to_owned();
             report_fatal(node, &id, &fatal);
@@ -265,7 +264,7 @@ fn waits_for_input_only(node: &mut Node<Process>, reload: &Reload) -> bool {
     // A disk can finish a sync, or fail, at any time.
     file_disk(node.environment()).is_none()
         && !reload.is_ready()
-        && node.next_alarm_ns().is_none()
+        && fallback::next_alarm_ns(node, reload).is_none()
         && !node.id().is_empty()
 }
 
@@ -280,7 +279,7 @@ enum Woken {
 /// Waits for input, the next alarm, the disk, a new version of the plugin, a signal, or a closed standard
 /// output.
 fn wait(node: &mut Node<Process>, stop: &Stop, reload: &Reload) -> io::Result<Woken> {
-    let timeout = node.next_alarm_ns().map(|alarm_ns| {
+    let timeout = fallback::next_alarm_ns(node, reload).map(|alarm_ns| {
         let wait_ns = alarm_ns.saturating_sub(node.environment().now_ns());
         Timespec { tv_sec: (wait_ns / 1_000_000_000) as i64, tv_nsec: (wait_ns % 1_000_000_000) as i64 }
     });

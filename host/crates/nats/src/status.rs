@@ -92,6 +92,12 @@ pub struct Report {
     /// The plugin file, if the report is from [`reports_with_files`].
     #[serde(skip_serializing_if = "Option::is_none")]
     pub file: Option<PluginFile>,
+    /// In such a report, whether the node knows that a plugin has written to a key-value service.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_service_data: bool,
+    /// In such a report, whether the version that the node has read last declares no format.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_undeclared: bool,
 }
 
 /// The present contents of a node's plugin file.
@@ -115,8 +121,8 @@ pub struct Errors {
 /// The outcome of a hot swap.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LastSwap {
-    /// `swapped`, `unverified`, `failed-audit`, `refused`, `rolled-back` or `degraded`. It is text, because a
-    /// newer node may know further outcomes.
+    /// `swapped`, `forced`, `refused`, `rolled-back` or `degraded`. It is text, because a newer node may know
+    /// further outcomes.
     pub outcome: String,
     /// The details, or the reason for a failure.
     pub text: String,
@@ -126,7 +132,7 @@ impl LastSwap {
     pub(super) fn of(event: SwapEvent) -> LastSwap {
         let (outcome, text) = match event {
             SwapEvent::Swapped { text, warning: None, .. } => ("swapped", text),
-            SwapEvent::Swapped { warning: Some(warning), .. } => ("unverified", warning),
+            SwapEvent::Swapped { warning: Some(warning), .. } => ("forced", warning),
             SwapEvent::Checked { outcome: Ok(text), .. } => ("checked", text),
             SwapEvent::Refused(reason) | SwapEvent::Checked { outcome: Err(reason), .. } => {
                 ("refused", reason)
@@ -136,10 +142,6 @@ impl LastSwap {
             other => ("unknown", format!("{other:?}")),
         };
         LastSwap { outcome: outcome.to_owned(), text }
-    }
-
-    pub(super) fn has_swapped(&self) -> bool {
-        matches!(self.outcome.as_str(), "swapped" | "unverified")
     }
 
     /// Whether the new version crashed after the swap.

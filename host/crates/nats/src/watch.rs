@@ -40,8 +40,6 @@ pub enum Reason {
     CrashedBefore,
     /// A node has refused the swap or its check.
     Refused,
-    /// A swap has happened, and has failed its audit.
-    FailedAudit,
     /// A version has crashed during the upgrade.
     Crashed,
     /// A node has become unhealthy, or has restarted.
@@ -52,6 +50,8 @@ pub enum Reason {
     FailingCalls,
     /// A node could not restart, or would lose data if it did.
     FailingRestart,
+    /// A node could not run the check of a restart.
+    Unchecked,
 }
 
 /// The problem that has stopped an upgrade.

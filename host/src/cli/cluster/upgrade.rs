@@ -11,7 +11,7 @@ use clap::Args;
 use glomers_nats::connection::Connection;
 use glomers_nats::runtime;
 use glomers_nats::status::{self, Report};
-use glomers_nats::upgrade::{Action, Outcome, UNRECOVERED};
+use glomers_nats::upgrade::{Action, Outcome, UNCHECKED, UNRECOVERED};
 use glomers_nats::watch::{Reason, Stop, Tolerance, Watch};
 use signal_hook::consts::SIGINT;
 use signal_hook::{flag, low_level};
@@ -129,7 +129,12 @@ async fn upgrade_nodes(arguments: &Arguments) -> Result<ExitCode> {
     let finish = "if requests fail only because two versions run, run this command with --finish for all nodes. It \
         swaps the remaining ones, abandons no work, and judges the requests at the end";
     let failure = stop.as_ref().map(|stop| format!("the upgrade failed: {}", stop.text));
-    for line in failure.into_iter().chain(advice).chain(may_finish.then(|| finish.to_owned())) {
+    let outcome = |report: &Report| cluster.progress.outcomes.get(&report.status.node).map(String::as_str);
+    let tried = after.iter().filter(|it| matches!(outcome(it), Some("swapped" | "forced" | "checked")));
+    let unchecked = versions::unchecked_formats(tried, &after);
+    for line in
+        unchecked.into_iter().chain(failure).chain(advice).chain(may_finish.then(|| finish.to_owned()))
+    {
         note(format_args!("{}", line.replace(char::is_control, " ")));
     }
     if arguments.json {
@@ -233,6 +238,9 @@ impl Cluster<'_> {
         for node in nodes {
             let Some(trial) = self.connection.failed_restart(node).await? else { continue };
             let mut text = format!("{}: {}", node.status.node, trial.text.replace(char::is_control, " "));
+            if trial.outcome == UNCHECKED {
+                return Ok(Some(Reason::Unchecked.with(text)));
+            }
             if trial.outcome == UNRECOVERED && self.arguments.force {
                 note(format_args!("--force accepts a loss on {text}"));
                 continue;
@@ -290,7 +298,7 @@ impl Cluster<'_> {
             let (line, later) = (describe(node, &outcome), &remaining[index + 1..]);
             self.progress.outcomes.insert(node.status.node.clone(), outcome.swap.outcome.clone());
             match outcome.swap.outcome.as_str() {
-                "swapped" | "unverified" => self.report(node, &outcome.swap.outcome, &line)?,
+                "swapped" | "forced" => self.report(node, &outcome.swap.outcome, &line)?,
                 // `--force` accepts only a loss that the node has already reported. Check the remaining nodes
                 // now, so that one forced run covers them all.
                 "refused" => {
@@ -300,7 +308,6 @@ impl Cluster<'_> {
                         Err(error) => format!("{line}. The check of the remaining nodes failed: {error:#}"),
                     })));
                 }
-                "failed-audit" => return Ok(Some(Reason::FailedAudit.with(line))),
                 _ => return Ok(Some(Reason::Crashed.with(line))),
             }
             accepted.extend(lost_fields(&outcome.swap.text));
