@@ -42,17 +42,17 @@ pub use self::outbox::{Outbox, drop_late_replies};
 use self::recorder::Recorder;
 pub use self::runner::CopyMethod;
 use self::runner::Runner;
+use self::runner::background::Background;
 pub use self::runner::observer::{is_changed_by_inspection, isolate_inspection};
 pub use self::runner::subprocess::{BackgroundTask, Child, CopyError, Subprocess, Task, Tick};
-use self::runner::background::Background;
 use self::swap::Swap;
 pub use self::swap::disk::watched::FailedRestart;
 use self::swap::disk::watched::Watched;
 use self::swap::state::Input;
 pub use self::swap::{Handover, Otherwise, SwapEvent, SwapOptions, Swapped};
 pub use self::swap_api::{
-    check_swap_invariants, final_state_warnings, has_pending_upgrade, replace_request, require_restartable, shell,
-    try_restart, withdraw_rehearsal, withdraw_upgrade,
+    check_swap_invariants, final_state_warnings, has_pending_upgrade, replace_request, require_restartable,
+    shell, try_restart, withdraw_rehearsal, withdraw_upgrade,
 };
 use crate::guest::{Guest, Level, Limits, Origin, Plugin, Trap};
 pub use glomers_protocol::interface::{DropCause, DroppedReply, OPERATOR, disk, is_declaration, log_prefix};

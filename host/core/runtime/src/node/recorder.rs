@@ -485,7 +485,6 @@ impl<E: Environment> Surroundings for Recorder<E> {
 
     fn wall_clock_ns(&mut self) -> u64 {
         self.read_number(Kind::ReadClock, "wall-clock", Surroundings::wall_clock_ns)
-            
     }
 
     fn random(&mut self) -> u64 {

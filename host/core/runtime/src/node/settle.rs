@@ -33,7 +33,8 @@ impl<E: Environment> Node<E> {
 
     fn perform(&mut self, now_ns: u64, step: Step, last: Progress) -> Result<Progress, Trap> {
         // A recovery begins by taking back the messages of its event.
-        let before = if let Step::Recover(trapped) = &step { trapped.mark } else { self.core().outbox.mark() };
+        let before =
+            if let Step::Recover(trapped) = &step { trapped.mark } else { self.core().outbox.mark() };
         let Node { swap, runner, .. } = self;
         let progress = match step {
             Step::Deliver(input) => {
@@ -61,7 +62,8 @@ impl<E: Environment> Node<E> {
                     Goal::Rollback => rollback::attempt(swap, runner, now_ns, occasion)?,
                     Goal::Refresh => degraded::attempt_refresh(swap, runner, now_ns, occasion)?,
                 };
-                obstacle.map_or(Ok(Progress::Changed), |it| hold::wait_for(swap, runner, now_ns, &it, occasion))?
+                obstacle
+                    .map_or(Ok(Progress::Changed), |it| hold::wait_for(swap, runner, now_ns, &it, occasion))?
             }
             Step::Serve => {
                 runner.core().remove_barrier();
@@ -198,6 +200,10 @@ impl<E: Environment> Node<E> {
         if self.swap.is_calm() {
             return poll_ns;
         }
-        self.swap.next_alarm_ns(degraded::needs_refresh(&self.swap, &self.runner)).into_iter().chain(poll_ns).min()
+        self.swap
+            .next_alarm_ns(degraded::needs_refresh(&self.swap, &self.runner))
+            .into_iter()
+            .chain(poll_ns)
+            .min()
     }
 }

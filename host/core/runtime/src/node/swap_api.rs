@@ -148,12 +148,16 @@ pub fn require_restartable<E: Environment>(node: &mut Node<E>) {
 
 /// Makes a trial start of the running version, in the background if the node can fork. Call this again after
 /// each of the node's alarms, until the result is ready.
-pub fn try_restart<E: Environment>(Node { runner, swap, restart_check, .. }: &mut Node<E>) -> Poll<Option<FailedRestart>> {
-    let (plugin, previous, now_ns) = (runner.plugin.clone(), swap.fallbacks().last(), runner.core().environment.now_ns());
+pub fn try_restart<E: Environment>(
+    Node { runner, swap, restart_check, .. }: &mut Node<E>,
+) -> Poll<Option<FailedRestart>> {
+    let (plugin, previous, now_ns) =
+        (runner.plugin.clone(), swap.fallbacks().last(), runner.core().environment.now_ns());
     let check = |runner: &mut _| watched::check(runner, swap.disk.clone(), previous);
     // A result is stale if the node has swapped since its check began.
     if restart_check.as_ref().is_none_or(|(checked, _)| *checked != plugin.version()) {
-        let copy = swap.disk.are_required.then(|| Background::fork(runner, previous.unwrap_or(&plugin), check));
+        let copy =
+            swap.disk.are_required.then(|| Background::fork(runner, previous.unwrap_or(&plugin), check));
         *restart_check = copy.and_then(Result::ok).map(|copy| (plugin.version(), copy));
     }
     let result = match restart_check.as_mut().map(|(_, copy)| copy.poll(now_ns)) {
@@ -169,7 +173,11 @@ pub fn try_restart<E: Environment>(Node { runner, swap, restart_check, .. }: &mu
 /// Saves the node's state, and describes what a swap would lose. The node must not run afterwards, because
 /// these calls are not recorded, and may trap.
 pub fn final_state_warnings<E: Environment>(Node { runner, .. }: &mut Node<E>) -> Vec<String> {
-    if runner.has_started && runner.guest.can_migrate() { variables::final_warnings(runner) } else { Vec::new() }
+    if runner.has_started && runner.guest.can_migrate() {
+        variables::final_warnings(runner)
+    } else {
+        Vec::new()
+    }
 }
 
 /// Returns the first invariant that the node violates. A violation is a bug in the host, whatever the plugin

@@ -136,7 +136,8 @@ impl<E: Environment> Host for Core<E> {
     }
 
     fn disk_read(&mut self, key: &[u8]) -> Result<Result<Option<Vec<u8>>, DiskError>> {
-        if let Some(disk) = self.scratch_disk.as_ref().filter(|it| it.is_whole || it.values.contains_key(key)) {
+        if let Some(disk) = self.scratch_disk.as_ref().filter(|it| it.is_whole || it.values.contains_key(key))
+        {
             return Ok(Ok(disk.values.get(key).cloned().flatten()));
         }
         let (disk, staged) = self.disk()?;

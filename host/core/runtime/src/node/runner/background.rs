@@ -50,7 +50,11 @@ impl<T: Serialize + DeserializeOwned> Background<T> {
             runner.is_in_background = true;
             serde_json::to_vec(&check(runner)).unwrap_or_default()
         };
-        Ok(Background { child: (subprocess.spawn)(&mut task, tick, timeout)?, due_ns: 0, result: PhantomData })
+        Ok(Background {
+            child: (subprocess.spawn)(&mut task, tick, timeout)?,
+            due_ns: 0,
+            result: PhantomData,
+        })
     }
 
     /// The result or why there is none, if a poll is due and the check has ended.

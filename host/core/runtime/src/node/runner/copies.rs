@@ -123,7 +123,13 @@ impl<E: Environment> Runner<E> {
     }
 
     /// Loads `saved` into a temporary instance of `plugin`, and returns its state before the start hook runs.
-    pub fn restored_state(&mut self, plugin: &Plugin, saved: &Saved, with_init: bool, world: VirtualWorld) -> Option<Saved> {
+    pub fn restored_state(
+        &mut self,
+        plugin: &Plugin,
+        saved: &Saved,
+        with_init: bool,
+        world: VirtualWorld,
+    ) -> Option<Saved> {
         self.with_instance(plugin, world, |runner, instance| {
             runner.restore(instance, saved, &mut Startup::new(with_init)).ok()?;
             snapshot(instance)

@@ -8,7 +8,7 @@ use super::startup::Step;
 use super::{CopyMethod, Runner};
 use crate::guest::{Guest, Plugin, Saved};
 use crate::node::outbox::Mark;
-use crate::node::recorder::{MAX_BYTES, Recorder, Tape};
+use crate::node::recorder::{MAX_BYTES, Recorder};
 use crate::node::{Environment, Event};
 
 /// Inspections do not count towards [`MAX_BYTES`], because a run must not depend on them. This limit includes
@@ -53,7 +53,9 @@ impl Recording {
 impl<E: Environment> Runner<E> {
     /// Records an event that the guest has handled, if there is a recording. One that is full ends.
     pub fn record(&mut self, event: Event<'_>) {
-        let (Some(recording), Some(tape)) = (&mut self.recording, &mut self.guest.host().tape) else { return };
+        let (Some(recording), Some(tape)) = (&mut self.recording, &mut self.guest.host().tape) else {
+            return;
+        };
         recording.imports.push(tape.commit());
         let is_input = event.is_input();
         if !matches!(event, Event::Inspect) {

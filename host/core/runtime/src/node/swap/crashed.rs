@@ -27,7 +27,7 @@ const MAX_EVENTS: usize = 32;
 
 /// What dropping a crashed task would risk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(in crate::node::swap) enum Risk {
+pub enum Risk {
     /// The task has had no effects, or only effects that the indefinite error of its request allows for.
     None,
     /// The task may hold unsent data, or the next version may repeat its call to a peer. The node drops it
@@ -45,7 +45,7 @@ impl Risk {
     }
 }
 
-pub(in crate::node::swap) struct CrashedTask {
+pub struct CrashedTask {
     /// The event on which the task crashed.
     pub event: Event<'static>,
     /// The ID and the deadline of each other timer of the task, such as its own timeout.
@@ -69,13 +69,6 @@ impl CrashedTask {
             self.outcomes.push(event.clone().into_owned());
         }
         is_own
-    }
-
-    /// The task's calls whose outcomes have arrived, but which the rebuilt instance has not seen.
-    pub fn undelivered_calls(&self) -> impl Iterator<Item = u64> {
-        let call_of =
-            |event: &Event<'_>| if let Event::Reply { call, .. } = event { Some(*call) } else { None };
-        [&self.event].into_iter().chain(&self.outcomes).filter_map(call_of)
     }
 }
 

@@ -16,7 +16,7 @@ use serde_json::value::RawValue;
 use crate::guest::Saved;
 
 /// The prefix that marks a field's name as changing on purpose. Such a field is not compared.
-pub(in crate::node::swap) const CHANGES: char = '~';
+pub const CHANGES: char = '~';
 
 /// The recursion limit. Values that are nested more deeply are compared as text.
 const MAX_DEPTH: usize = 128;
@@ -28,7 +28,7 @@ const MAX_SEARCH: usize = 1 << 18;
 const MAX_NAMED: usize = 3;
 
 /// A part of the first state that the second one lacks.
-pub(in crate::node::swap) struct Loss {
+pub struct Loss {
     pub path: String,
     description: String,
     /// Whether an integer was rounded to a float, which no plugin does on purpose.
@@ -63,7 +63,7 @@ impl fmt::Display for Loss {
 }
 
 /// The value that each new field has if nothing is loaded into it, by the field's name.
-pub(in crate::node::swap) type Defaults<'a> = BTreeMap<String, &'a str>;
+pub type Defaults<'a> = BTreeMap<String, &'a str>;
 
 /// The text of a JSON value, if the bytes are one.
 pub fn text_of(bytes: &[u8]) -> Option<&str> {
@@ -132,7 +132,7 @@ pub fn top_level_keys(bytes: &[u8]) -> BTreeSet<String> {
 }
 
 /// A summary of all values that one key has, anywhere in a state.
-pub(in crate::node::swap) struct Field<'a> {
+pub struct Field<'a> {
     pub first: &'a str,
     pub is_varied: bool,
     /// Whether any of the values is not empty, zero or false.
@@ -150,8 +150,12 @@ pub fn fields<'a>(values: impl IntoIterator<Item = &'a str>) -> BTreeMap<String,
             Json::Array(items) => pending.extend(items.into_iter().map(|item| (item, depth + 1))),
             Json::Object(members) => {
                 for (key, first) in members {
-                    let field =
-                        fields.entry(key).or_insert(Field { first, is_varied: false, has_data: false, digest: 0 });
+                    let field = fields.entry(key).or_insert(Field {
+                        first,
+                        is_varied: false,
+                        has_data: false,
+                        digest: 0,
+                    });
                     field.is_varied |= field.first != first;
                     field.has_data = field.has_data || !is_blank(first) && first != "false";
                     field.digest = field.digest.wrapping_add(FxBuildHasher.hash_one(first));
@@ -164,7 +168,7 @@ pub fn fields<'a>(values: impl IntoIterator<Item = &'a str>) -> BTreeMap<String,
 }
 
 /// One level of a JSON value. Members stay text until they are needed.
-pub(in crate::node::swap) enum Json<'a> {
+pub enum Json<'a> {
     Empty,
     Scalar(&'a str),
     Array(Vec<&'a str>),
@@ -307,7 +311,8 @@ struct Comparison<'a> {
 
 impl<'a> Comparison<'a> {
     fn of(before: &'a str, after: &'a str, depth: usize, moves: &'a Moves<'a>) -> Vec<Loss> {
-        let mut comparison = Comparison { losses: Vec::new(), displaced: Vec::new(), added: Vec::new(), moves };
+        let mut comparison =
+            Comparison { losses: Vec::new(), displaced: Vec::new(), added: Vec::new(), moves };
         comparison.compare("", before, after, depth);
         let Comparison { mut losses, displaced, added, .. } = comparison;
         // How often each value is in the new fields, and how often it would be there anyway.
@@ -351,7 +356,9 @@ impl<'a> Comparison<'a> {
             (Json::Empty, Json::Empty) => {}
             // An empty container may gain members. A `null` that becomes a scalar is a change, which the last
             // arm handles.
-            (Json::Empty, Json::Array(_) | Json::Object(_)) => self.added.push((last_key(path).to_owned(), after)),
+            (Json::Empty, Json::Array(_) | Json::Object(_)) => {
+                self.added.push((last_key(path).to_owned(), after))
+            }
             (Json::Scalar(one), Json::Scalar(other)) if canonical(one) == canonical(other) => {}
             (Json::Scalar(one), Json::Scalar(other)) => {
                 let as_float = one.parse::<f64>().ok();
@@ -498,7 +505,8 @@ mod tests {
 
     #[test]
     fn a_default_is_no_evidence_of_a_move() {
-        let defaults = Defaults::from([("on".to_owned(), "true"), ("new".to_owned(), r#"{"sum":0,"limit":7}"#)]);
+        let defaults =
+            Defaults::from([("on".to_owned(), "true"), ("new".to_owned(), r#"{"sum":0,"limit":7}"#)]);
         for (before, after, is_lost) in [
             (r#"{"frozen":true}"#, r#"{"on":true}"#, true),
             (r#"{"frozen":true}"#, r#"{"on":true,"locked":true}"#, false),

@@ -29,7 +29,10 @@ pub fn check<E: Environment>(swap: &Swap, runner: &mut Runner<E>) -> Checked {
 fn check_health<E: Environment>(swap: &Swap, runner: &Runner<E>) -> Checked {
     require(swap.rejected != Some(runner.plugin.digest), "a rejected version does not run")?;
     if swap.probation.is_some() {
-        require(runner.is_recording() && runner.has_started, "a rollback needs a recording of the running node")?;
+        require(
+            runner.is_recording() && runner.has_started,
+            "a rollback needs a recording of the running node",
+        )?;
         require((1..=MAX_FALLBACKS).contains(&swap.fallbacks().len()), "a probation has a few fallbacks")?;
     }
     for fallback in swap.fallbacks() {
@@ -38,7 +41,10 @@ fn check_health<E: Environment>(swap: &Swap, runner: &Runner<E>) -> Checked {
     }
     let Some(recovery) = &swap.recovery else { return Ok(()) };
     require(recovery.crashes >= recovery.tasks.len() + recovery.deferred.len(), "a crash stops one task")?;
-    require(swap.is_rolling_back() || recovery.deferred.is_empty(), "a degraded node fails a request that crashes")
+    require(
+        swap.is_rolling_back() || recovery.deferred.is_empty(),
+        "a degraded node fails a request that crashes",
+    )
 }
 
 fn check_runner<E: Environment>(swap: &Swap, runner: &mut Runner<E>) -> Checked {
@@ -48,7 +54,10 @@ fn check_runner<E: Environment>(swap: &Swap, runner: &mut Runner<E>) -> Checked 
     require(gate.is_withholding() || !gate.defers_own_timers, "all timers are deferred together")?;
     require(swap.wait.is_some() || !gate.has_barrier(), "only a wait delays jobs")?;
     require(is_silent != gate.silenced().is_empty(), "a node ignores its peers exactly if it is silent")?;
-    require(!gate.is_suppressing() || !swap.crashed_tasks().is_empty(), "only a crashed task suppresses calls")?;
+    require(
+        !gate.is_suppressing() || !swap.crashed_tasks().is_empty(),
+        "only a crashed task suppresses calls",
+    )?;
     require(gate.has_barrier() || !core.calls.has_waiting_jobs(), "a job waits only at a barrier")?;
     require(!gate.is_withholding() || core.calls.jobs.oldest().is_none(), "an open job gets its timers")?;
     require(core.world.is_none(), "the guest has the real clocks")?;

@@ -7,7 +7,7 @@ use super::state::{Goal, Input, Pending, Rehearsal, Swap, Trapped};
 use crate::node::outbox::Outbox;
 
 /// What the node does next.
-pub(in crate::node) enum Step {
+pub enum Step {
     /// Take back an event that has trapped, and rebuild the instance.
     Recover(Box<Trapped>),
     Deliver(Input),
@@ -23,7 +23,7 @@ pub(in crate::node) enum Step {
 
 /// What the last step has achieved.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(in crate::node) enum Progress {
+pub enum Progress {
     /// The goal, the deadline or the guest's work may have changed.
     Changed,
     /// A crash has been contained.
@@ -32,7 +32,7 @@ pub(in crate::node) enum Progress {
     Stalled,
 }
 
-pub(in crate::node) struct Facts<'a> {
+pub struct Facts<'a> {
     pub now_ns: u64,
     pub last: Progress,
     /// Whether a degraded node needs a refresh.

@@ -12,7 +12,7 @@ use super::schedule::{MAX_WAIT_NS, Polling};
 const START_HOOK: &str = "start that work in the start hook, which also runs after a swap";
 
 #[derive(Clone, Serialize, Deserialize)]
-pub(in crate::node) enum Obstacle {
+pub enum Obstacle {
     /// A write, a sync or a call to a reachable peer is open. Its effect may have happened, and the state
     /// does not show that yet.
     Calls(String),
@@ -56,7 +56,9 @@ impl Obstacle {
         match (self, tasks) {
             (Obstacle::Busy, Some(names)) => format!("{self} with {names}"),
             (Obstacle::Calls(_) | Obstacle::HalfUpdate, Some(names)) => format!("{self}, in {names}"),
-            (Obstacle::Lost(finding), Some(names)) if finding.names.is_none() => describe(&finding.work, names),
+            (Obstacle::Lost(finding), Some(names)) if finding.names.is_none() => {
+                describe(&finding.work, names)
+            }
             _ => self.to_string(),
         }
     }
@@ -68,7 +70,8 @@ impl Obstacle {
                 "; if a loop never stops calling, add a short sleep between its jobs".to_owned()
             }
             Obstacle::Jobs(_) => {
-                "; `uninterrupted` should enclose one job that ends and awaits no other job, and not its loop".to_owned()
+                "; `uninterrupted` should enclose one job that ends and awaits no other job, and not its loop"
+                    .to_owned()
             }
             Obstacle::Handlers(_) | Obstacle::HalfUpdate | Obstacle::CrashedTask => String::new(),
             Obstacle::Busy => format!("; if that never ends, {START_HOOK}"),
@@ -93,7 +96,9 @@ impl fmt::Display for Obstacle {
                 write!(f, "crashed in the middle of an update, so its state may show only half of it")
             }
             Obstacle::CrashedTask => write!(f, "has a task that crashed"),
-            Obstacle::Lost(it) => f.write_str(&describe(&it.work, it.names.as_deref().unwrap_or("a timer or a call"))),
+            Obstacle::Lost(it) => {
+                f.write_str(&describe(&it.work, it.names.as_deref().unwrap_or("a timer or a call")))
+            }
         }
     }
 }

@@ -19,7 +19,7 @@ const ROUNDS: usize = 32;
 
 /// The replies that the guest has received while a swap is pending, from which the node recognizes polling.
 #[derive(Clone, Default)]
-pub(in crate::node) struct Polls {
+pub struct Polls {
     replies: Arc<Replies>,
     /// Whether a withheld call has turned out not to be a poll. If so, no further calls are withheld in this
     /// window.
@@ -53,7 +53,9 @@ impl Polls {
     pub fn withhold<E: Environment>(&self, core: &mut Core<E>, answered: u64, newest: u64, mark: Mark) {
         let calls = newest + 1..=core.calls.newest_call();
         let digests: Option<Vec<_>> = calls.clone().map(|call| Some(core.calls.get(call)?.1)).collect();
-        if digests.is_some_and(|digests| self.may_be_polling(answered, &digests, core.outbox.count_since(mark))) {
+        if digests
+            .is_some_and(|digests| self.may_be_polling(answered, &digests, core.outbox.count_since(mark)))
+        {
             core.withhold_sent(calls, mark);
         }
     }

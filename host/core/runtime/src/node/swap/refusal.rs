@@ -9,7 +9,7 @@ use crate::guest::Trap;
 
 /// The texts are only for the user.
 #[derive(Serialize, Deserialize)]
-pub(in crate::node) enum Refusal {
+pub enum Refusal {
     /// The running version has work, and the handover may succeed when that has ended.
     Busy(Obstacle),
     /// The handover would succeed, at this cost. Only force accepts it.
@@ -27,7 +27,7 @@ pub(in crate::node) enum Refusal {
 
 /// A known cost of a handover.
 #[derive(Serialize, Deserialize)]
-pub(in crate::node) enum Loss {
+pub enum Loss {
     /// The work that it would end, and the names of the tasks.
     Work(Obstacle, Option<String>),
     Data(Data, String),
@@ -37,7 +37,7 @@ pub(in crate::node) enum Loss {
 
 /// Where data would be lost.
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(in crate::node) enum Data {
+pub enum Data {
     State,
     Conversion,
     Variables,
@@ -45,7 +45,7 @@ pub(in crate::node) enum Data {
 }
 
 /// Why a step has stopped.
-pub(in crate::node) enum Stop {
+pub enum Stop {
     Refused(Refusal),
     /// The running guest has trapped and cannot be rebuilt, so the node ends.
     Fatal(Trap),
@@ -92,7 +92,8 @@ impl Refusal {
 
     /// Whether the state cannot pass between the two versions, so that `--swap-fresh` may discard it.
     pub fn is_of_state(&self) -> bool {
-        matches!(self, Refusal::CannotSave(_) | Refusal::CannotStart(_)) || self.lost_data().contains(&Data::State)
+        matches!(self, Refusal::CannotSave(_) | Refusal::CannotStart(_))
+            || self.lost_data().contains(&Data::State)
     }
 }
 

@@ -37,7 +37,10 @@ pub(super) fn begin<E: Environment>(
     let (plan, mut checks) = (Plan { purpose: Purpose::DryRun, ..plan }, swap.disk.clone());
     let rehearse = |runner: &mut Runner<E>| {
         let outcome = hand_over(runner, &mut checks, &plan);
-        (outcome.map_err(|stop| stop.refusal().unwrap_or_else(|trap| Refusal::CannotCheck(trap.reason))), checks.clone())
+        (
+            outcome.map_err(|stop| stop.refusal().unwrap_or_else(|trap| Refusal::CannotCheck(trap.reason))),
+            checks.clone(),
+        )
     };
     runner.core().written_keys = Some(Default::default());
     let patience_ns = now_ns.saturating_sub(swap.wait().began_ns).min(MAX_PATIENCE_NS);
@@ -72,8 +75,10 @@ fn conclude<E: Environment>(
     occasion: Occasion,
 ) -> Option<Outcome> {
     let copy = replace(&mut swap.request().rehearsal, Rehearsal::Due);
-    let (is_check, may_discard) = (swap.request().options.is_check, swap.request().otherwise == Otherwise::StartCold);
-    let (outcome, checks) = result.unwrap_or_else(|reason| (Err(Refusal::CannotCheck(reason)), swap.disk.clone()));
+    let (is_check, may_discard) =
+        (swap.request().options.is_check, swap.request().otherwise == Otherwise::StartCold);
+    let (outcome, checks) =
+        result.unwrap_or_else(|reason| (Err(Refusal::CannotCheck(reason)), swap.disk.clone()));
     let mut is_overdue = occasion == Occasion::Deadline;
     swap.request().rehearsal = match outcome {
         Ok(_) if !is_check => {
@@ -81,7 +86,10 @@ fn conclude<E: Environment>(
             Rehearsal::Passed
         }
         Err(Refusal::CannotCheck(reason)) => {
-            runner.log(Level::Warn, &format!("the node stops to check the swap, because its rehearsal failed: {reason}"));
+            runner.log(
+                Level::Warn,
+                &format!("the node stops to check the swap, because its rehearsal failed: {reason}"),
+            );
             Rehearsal::Inconclusive
         }
         // Work that never ends brings the deadline forward. Another rehearsal then names every loss.

@@ -19,13 +19,19 @@ pub fn push(swap: &mut Swap, event: SwapEvent) {
 }
 
 /// Reports a swap or a check that has succeeded.
-pub(super) fn swap<E: Environment>(swap: &mut Swap, runner: &mut Runner<E>, now_ns: u64, installation: Installation) {
+pub(super) fn swap<E: Environment>(
+    swap: &mut Swap,
+    runner: &mut Runner<E>,
+    now_ns: u64,
+    installation: Installation,
+) {
     let (Installation { state, accepted, notes, .. }, options) = (installation, swap.request().options);
     let (wait, pause_ns) = (swap.wait(), runner.pause_ns());
     let held = if options.is_check { 0 } else { wait.held.len() };
     let swapped = Swapped { waited_ns: now_ns.saturating_sub(wait.began_ns), held, state };
     let timing = Swapped { waited_ns: swapped.waited_ns + pause_ns, ..swapped.clone() }.to_string();
-    let parts = [timing].into_iter().chain(describe_pause(pause_ns)).chain(notes.iter().map(|it| it.text.clone()));
+    let parts =
+        [timing].into_iter().chain(describe_pause(pause_ns)).chain(notes.iter().map(|it| it.text.clone()));
     let text = Vec::from_iter(parts).join("; ");
     let describe = |loss: &Loss| match (loss, if options.is_forced { "it was forced, and" } else { "it" }) {
         (Loss::Work(obstacle, tasks), how) => {
@@ -38,7 +44,8 @@ pub(super) fn swap<E: Environment>(swap: &mut Swap, runner: &mut Runner<E>, now_
     if options.is_check {
         return push(swap, SwapEvent::Checked { outcome: Ok(format!("it can be swapped {whole}")) });
     }
-    let level = if warning.is_some() || notes.iter().any(|it| it.is_warning) { Level::Warn } else { Level::Info };
+    let level =
+        if warning.is_some() || notes.iter().any(|it| it.is_warning) { Level::Warn } else { Level::Info };
     runner.log(level, &format!("swapped the plugin {whole}"));
     push(swap, SwapEvent::Swapped { text, warning });
     swap.last_swap = Some(Ok(swapped));
@@ -46,7 +53,12 @@ pub(super) fn swap<E: Environment>(swap: &mut Swap, runner: &mut Runner<E>, now_
 
 /// Reports a refused swap or check, and notes the losses that it names, so that force may then accept them.
 /// `swaps_later` is set if only unfinished work prevents the swap, and the node keeps waiting for that.
-pub(super) fn refusal<E: Environment>(swap: &mut Swap, runner: &mut Runner<E>, refusal: &Refusal, swaps_later: bool) {
+pub(super) fn refusal<E: Environment>(
+    swap: &mut Swap,
+    runner: &mut Runner<E>,
+    refusal: &Refusal,
+    swaps_later: bool,
+) {
     let (options, lost) = (swap.request().options, refusal.lost_data());
     let mut reason = refusal.to_string();
     if swaps_later && !options.is_upgrade {
@@ -54,12 +66,17 @@ pub(super) fn refusal<E: Environment>(swap: &mut Swap, runner: &mut Runner<E>, r
     }
     // Suggest force only on a real node. A simulated or embedded one has no flag or signal for it.
     match refusal {
-        Refusal::Loses(_) if runner.can_fork() && options.is_upgrade => reason += ". To swap anyway, pass --force",
+        Refusal::Loses(_) if runner.can_fork() && options.is_upgrade => {
+            reason += ". To swap anyway, pass --force"
+        }
         Refusal::Loses(_) if runner.can_fork() => reason += ". To swap anyway, send SIGUSR2 to the node",
-        Refusal::CannotSave(_) => reason += "; a node with --swap-fresh would swap anyway, but that discards the state",
+        Refusal::CannotSave(_) => {
+            reason += "; a node with --swap-fresh would swap anyway, but that discards the state"
+        }
         _ => {}
     }
-    swap.has_rejected_state = matches!(refusal, Refusal::CannotStart(_)) || lost.iter().any(|it| *it != Data::Disk);
+    swap.has_rejected_state =
+        matches!(refusal, Refusal::CannotStart(_)) || lost.iter().any(|it| *it != Data::Disk);
     swap.named = Some((swap.request().plugin.digest, lost));
     if options.is_check {
         push(swap, SwapEvent::Checked { outcome: Err(reason) });
@@ -74,8 +91,17 @@ pub fn refuse<E: Environment>(swap: &mut Swap, runner: &mut Runner<E>, reason: S
     swap.last_swap = Some(Err(reason));
 }
 
-pub(super) fn rollback<E: Environment>(swap: &mut Swap, runner: &mut Runner<E>, trap: Trap, installation: Installation) {
-    log_crash(runner, "the new plugin crashed, so the node rolled back and the old plugin keeps running", &trap);
+pub(super) fn rollback<E: Environment>(
+    swap: &mut Swap,
+    runner: &mut Runner<E>,
+    trap: Trap,
+    installation: Installation,
+) {
+    log_crash(
+        runner,
+        "the new plugin crashed, so the node rolled back and the old plugin keeps running",
+        &trap,
+    );
     let pause = describe_pause(runner.pause_ns()).map(|text| (Level::Info, text));
     for (level, text) in installation.notes.into_iter().map(|note| (note.level(), note.text)).chain(pause) {
         runner.log(level, &format!("in the rollback, {text}"));
@@ -84,7 +110,11 @@ pub(super) fn rollback<E: Environment>(swap: &mut Swap, runner: &mut Runner<E>, 
 }
 
 pub(super) fn degradation<E: Environment>(swap: &mut Swap, runner: &mut Runner<E>, trap: Trap) {
-    log_crash(runner, "the new plugin crashed, and the node is degraded until it gets a corrected file", &trap);
+    log_crash(
+        runner,
+        "the new plugin crashed, and the node is degraded until it gets a corrected file",
+        &trap,
+    );
     push(swap, SwapEvent::Degraded { trap });
 }
 

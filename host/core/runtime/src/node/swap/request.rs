@@ -27,7 +27,8 @@ pub fn attempt<E: Environment>(
     occasion: Occasion,
 ) -> Result<Option<Obstacle>, Trap> {
     let Pending { plugin, options, otherwise, is_blocked, .. } = swap.request();
-    let (plugin, options, may_discard, is_blocked) = (plugin.clone(), *options, *otherwise == Otherwise::StartCold, *is_blocked);
+    let (plugin, options, may_discard, is_blocked) =
+        (plugin.clone(), *options, *otherwise == Otherwise::StartCold, *is_blocked);
     let (is_other, has_crashed_tasks) = (!runner.runs(&plugin), !swap.crashed_tasks().is_empty());
     let mut plan = swap.plan(&plugin);
     plan.purpose = if options.is_check { Purpose::DryRun } else { Purpose::Swap };
@@ -38,7 +39,11 @@ pub fn attempt<E: Environment>(
         return Ok(conclude(swap, runner, now_ns, Err(Refusal::HasCrashed)));
     }
     // A corrected version can finish the crashed tasks, if it repeats the recorded events.
-    if is_other && has_crashed_tasks && swap.request().editor.is_none() && !replace(&mut swap.request().was_replayed, true) {
+    if is_other
+        && has_crashed_tasks
+        && swap.request().editor.is_none()
+        && !replace(&mut swap.request().was_replayed, true)
+    {
         plan.source = Source::Replay;
         if let Ok(installation) = perform(swap, runner, &plan)? {
             return Ok(conclude(swap, runner, now_ns, Ok(installation)));
@@ -87,7 +92,9 @@ pub fn attempt<E: Environment>(
         outcome => outcome,
     };
     match outcome {
-        Err(Refusal::Busy(obstacle)) if !plan.is_overdue => Ok(Some(hold::note(swap, runner.core(), obstacle))),
+        Err(Refusal::Busy(obstacle)) if !plan.is_overdue => {
+            Ok(Some(hold::note(swap, runner.core(), obstacle)))
+        }
         outcome => Ok(conclude(swap, runner, now_ns, outcome)),
     }
 }
@@ -151,7 +158,9 @@ fn conclude<E: Environment>(
     let will_end = obstacle.as_ref().is_some_and(|it| is_healthy && !it.is_endless());
     let will_succeed = will_end && outcome.as_ref().is_err_and(|refusal| refusal.losses().len() < 2);
     let obstacle = obstacle.filter(|obstacle| {
-        !options.is_single_attempt && !matches!(obstacle, Obstacle::HalfUpdate) && (will_succeed || !options.is_upgrade)
+        !options.is_single_attempt
+            && !matches!(obstacle, Obstacle::HalfUpdate)
+            && (will_succeed || !options.is_upgrade)
     });
     match outcome {
         Ok(installation) => reports::swap(swap, runner, now_ns, installation),

@@ -28,9 +28,9 @@ pub fn save_with<E: Environment>(
 ) -> Result<Option<Saved>, Stop> {
     let shortage = Watch::start();
     let outcome = |result: Result<Result<Option<Saved>, String>, Trap>| {
-        result.unwrap_or_else(|trap| Err(format!("`save` crashed: {}", trap.reason))).map_err(|reason| {
-            shortage.refusal().map_or_else(|| cannot_save(&reason), Refusal::CannotCheck)
-        })
+        result
+            .unwrap_or_else(|trap| Err(format!("`save` crashed: {}", trap.reason)))
+            .map_err(|reason| shortage.refusal().map_or_else(|| cannot_save(&reason), Refusal::CannotCheck))
     };
     let CopyMethod::Subprocess(subprocess) = runner.copy_method else {
         return Ok(outcome(query(runner, event, save)?)?);

@@ -27,7 +27,7 @@ pub(super) const MAX_FALLBACKS: usize = 4;
 
 /// The state machine of a node's swaps and rollbacks.
 #[derive(Default)]
-pub(in crate::node) struct Swap {
+pub struct Swap {
     /// Set while a crash would start a rollback instead of ending the node.
     pub probation: Option<Probation>,
     /// Set from the first crash of the running version until it is replaced.
@@ -51,7 +51,7 @@ pub(in crate::node) struct Swap {
     pub has_rejected_state: bool,
 }
 
-pub(in crate::node) enum Input {
+pub enum Input {
     /// A hold that has begun meanwhile queues it again.
     Request(QueuedMessage),
     /// A peer's request, at the end of a window.
@@ -60,7 +60,7 @@ pub(in crate::node) enum Input {
 }
 
 /// An event that began at `mark`, and in which the guest has trapped.
-pub(in crate::node) struct Trapped {
+pub struct Trapped {
     pub mark: Mark,
     pub trap: Trap,
     pub event: Event<'static>,
@@ -68,14 +68,14 @@ pub(in crate::node) struct Trapped {
 
 /// The replacement of its guest that a node is trying to make.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::node) enum Goal {
+pub enum Goal {
     Swap,
     Rollback,
     Refresh,
 }
 
 /// The swap that the driver has requested.
-pub(in crate::node) struct Pending {
+pub struct Pending {
     pub plugin: Plugin,
     pub otherwise: Otherwise,
     pub options: SwapOptions,
@@ -91,7 +91,7 @@ pub(in crate::node) struct Pending {
 /// The result of a rehearsal, and what its trial starts have shown.
 pub(super) type Rehearsed = (Result<Installation, Refusal>, DiskChecks);
 
-pub(in crate::node) enum Rehearsal {
+pub enum Rehearsal {
     Due,
     /// The copy repeats an attempt that had this occasion.
     Running(Background<Rehearsed>, Occasion),
@@ -100,7 +100,7 @@ pub(in crate::node) enum Rehearsal {
     Inconclusive,
 }
 
-pub(in crate::node) struct Probation {
+pub struct Probation {
     /// The versions that the node can roll back to, oldest first. There are 1 to [`MAX_FALLBACKS`], and the
     /// running version is not among them.
     pub fallbacks: Vec<Plugin>,
@@ -117,7 +117,7 @@ pub(in crate::node) struct Probation {
 }
 
 /// The crashes of the running version, and the work that they have interrupted.
-pub(in crate::node) struct Recovery {
+pub struct Recovery {
     /// The first crash.
     pub trap: Trap,
     pub crashes: usize,
@@ -135,7 +135,7 @@ pub(in crate::node) struct Recovery {
 }
 
 #[derive(Default)]
-pub(in crate::node) struct Degradation {
+pub struct Degradation {
     /// The crash, and why the node has not rolled back.
     pub reason: String,
     /// Whether the node keeps trying to roll back, because the cause can pass.
@@ -149,7 +149,7 @@ pub(in crate::node) struct Degradation {
 
 /// The progress of a pending swap, rollback or refresh. They share one wait, so that queued requests keep
 /// their order.
-pub(in crate::node) struct Wait {
+pub struct Wait {
     /// The start of the waiting time that the log reports.
     pub began_ns: u64,
     /// The requests that have arrived during the current hold.
@@ -170,7 +170,10 @@ pub(in crate::node) struct Wait {
 impl Recovery {
     /// The first crash, with the reason why the node cannot roll back.
     pub fn failure(&self, reason: &str) -> Trap {
-        Trap { reason: format!("{}; the node cannot roll back: {reason}", self.trap.reason), ..self.trap.clone() }
+        Trap {
+            reason: format!("{}; the node cannot roll back: {reason}", self.trap.reason),
+            ..self.trap.clone()
+        }
     }
 }
 
@@ -214,7 +217,12 @@ impl Swap {
     }
 
     /// Notes that the requested version has replaced `previous`. Returns the crashes of that version.
-    pub(super) fn swap_in(&mut self, now_ns: u64, previous: Plugin, baseline: Option<[u8; 32]>) -> Option<Recovery> {
+    pub(super) fn swap_in(
+        &mut self,
+        now_ns: u64,
+        previous: Plugin,
+        baseline: Option<[u8; 32]>,
+    ) -> Option<Recovery> {
         let (running, otherwise) = (self.request().plugin.digest, self.request().otherwise);
         let (is_other, recovery) = (previous.digest != running, self.recovery.take());
         if is_other {
@@ -228,7 +236,12 @@ impl Swap {
             // Keep the oldest fallback, because it is the last version that was stable.
             fallbacks.remove(1);
         }
-        self.begin_probation(now_ns, fallbacks, otherwise, baseline.filter(|_| is_other && recovery.is_none()));
+        self.begin_probation(
+            now_ns,
+            fallbacks,
+            otherwise,
+            baseline.filter(|_| is_other && recovery.is_none()),
+        );
         recovery.map(|it| *it)
     }
 
@@ -274,9 +287,21 @@ impl Swap {
         *self.recovery.take().expect("only a crash is rolled back")
     }
 
-    fn begin_probation(&mut self, now_ns: u64, fallbacks: Vec<Plugin>, otherwise: Otherwise, baseline: Option<[u8; 32]>) {
-        let probation =
-            Probation { fallbacks, baseline, otherwise, began_ns: now_ns, old_crashes: 0, is_retrying: false };
+    fn begin_probation(
+        &mut self,
+        now_ns: u64,
+        fallbacks: Vec<Plugin>,
+        otherwise: Otherwise,
+        baseline: Option<[u8; 32]>,
+    ) {
+        let probation = Probation {
+            fallbacks,
+            baseline,
+            otherwise,
+            began_ns: now_ns,
+            old_crashes: 0,
+            is_retrying: false,
+        };
         self.probation = Some(probation).filter(|it| !it.fallbacks.is_empty());
     }
 
@@ -355,7 +380,9 @@ impl Swap {
         match (self.degradation(), &self.pending) {
             _ if self.is_rolling_back() => Some(Goal::Rollback),
             (_, Some(_)) => Some(Goal::Swap),
-            (Some(degradation), None) => Some(if degradation.retries { Goal::Rollback } else { Goal::Refresh }),
+            (Some(degradation), None) => {
+                Some(if degradation.retries { Goal::Rollback } else { Goal::Refresh })
+            }
             (None, None) => None,
         }
     }

@@ -18,7 +18,7 @@ pub(super) const HANDLER_WAIT_NS: u64 = 500_000_000;
 /// time.
 const QUICK_END_NS: u64 = 1_000_000_000;
 
-pub(in crate::node::swap) struct Admission {
+pub struct Admission {
     stage: Stage,
     /// How long the barrier waits for open jobs. It doubles whenever longer jobs turn out to end, so that
     /// overlapping jobs of any length cannot starve a swap.
@@ -45,7 +45,7 @@ struct Closed {
 
 /// The awaited work that may depend on a job that has not begun.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(in crate::node::swap) enum Dependent {
+pub enum Dependent {
     #[default]
     None,
     Handler,
@@ -54,7 +54,7 @@ pub(in crate::node::swap) enum Dependent {
 
 /// What the node sees after an attempt has met an obstacle.
 #[derive(Clone, Copy, Default)]
-pub(in crate::node::swap) struct Facts {
+pub struct Facts {
     pub now_ns: u64,
     pub oldest_job: Option<u64>,
     /// No job has a higher ID.
@@ -65,7 +65,7 @@ pub(in crate::node::swap) struct Facts {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::node::swap) enum Decision {
+pub enum Decision {
     Open,
     Close(Barrier),
     /// Admit the tasks that are waiting, and keep the barrier for later ones.

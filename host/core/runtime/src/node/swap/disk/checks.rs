@@ -6,7 +6,7 @@ type Version = [u8; 32];
 
 /// Whether a node makes trial starts, and what the earlier ones have shown.
 #[derive(Clone, Default, Serialize, Deserialize)]
-pub(in crate::node) struct DiskChecks {
+pub struct DiskChecks {
     pub are_required: bool,
     /// The versions that have run since the last disk write before the recording began.
     pub(super) readers: Vec<Version>,

@@ -25,7 +25,11 @@ const MAX_ROUTINE_REPLAY_NS: u64 = 1_000_000_000;
 const NOT_REPEATED: &str = "the previous version could not repeat the events since then";
 
 /// Returns why a rollback to `previous` could lose data on the disk, if it could.
-pub fn check<E: Environment>(runner: &mut Runner<E>, checks: &DiskChecks, previous: &Plugin) -> Result<(), String> {
+pub fn check<E: Environment>(
+    runner: &mut Runner<E>,
+    checks: &DiskChecks,
+    previous: &Plugin,
+) -> Result<(), String> {
     let is_unchanged = runner.guest.host().tape.as_ref().is_none_or(|tape| tape.originals.is_empty());
     let knew_disk = checks.readers.contains(&previous.version());
     if knew_disk && is_unchanged {

@@ -24,7 +24,8 @@ pub(super) fn describe<E: Environment>(
     // A key that the start hook has removed counts as converted.
     let is_stored = |key: &&Vec<u8>| matches!(runner.core().disk_read(key), Ok(Ok(Some(_))));
     let unread = Vec::from_iter(old.keys.keys().filter(|key| !new.keys.contains_key(*key)).filter(is_stored));
-    let names = Vec::from_iter(unread.iter().map(|key| format!("{:?}", quote(&String::from_utf8_lossy(key)))));
+    let names =
+        Vec::from_iter(unread.iter().map(|key| format!("{:?}", quote(&String::from_utf8_lossy(key)))));
     let keys = format!("would not read {} of the stored keys ({})", unread.len(), list(&names));
     let states = old.state.as_ref().zip(new.state.as_ref());
     let changed = states.filter(|(before, after)| before != after);
@@ -40,7 +41,8 @@ pub(super) fn describe<E: Environment>(
         let without = trial::recover_with(runner, &running, hidden.collect());
         without.is_none_or(|without| !lost(before, &without).is_empty())
     });
-    (!is_shown && !is_converted).then(|| format!("{keys}, and would lose their data unless it reads them on demand"))
+    (!is_shown && !is_converted)
+        .then(|| format!("{keys}, and would lose their data unless it reads them on demand"))
 }
 
 fn missing<E: Environment>(
@@ -54,13 +56,15 @@ fn missing<E: Environment>(
     let converted = runner.restored_state(incoming, before, false, world);
     let expected = converted.as_ref().unwrap_or(before);
     let Some(mut losses) = diff::losses(&expected.bytes, &after.bytes) else {
-        return (after.bytes.len() < expected.bytes.len() && has_unread).then(|| "the state is shorter".to_owned());
+        return (after.bytes.len() < expected.bytes.len() && has_unread)
+            .then(|| "the state is shorter".to_owned());
     };
     losses.first()?;
     // The values that a start on an empty disk lacks.
     let empty = trial::trial(runner, incoming, world, Purpose::RepeatEmpty(0)).state;
     let stored = empty.map(|it| lost(expected, &it)).unwrap_or_default();
-    let stored: FxHashMap<_, _> = stored.iter().filter(|it| it.is_erasure).map(|it| (&*it.path, it)).collect();
+    let stored: FxHashMap<_, _> =
+        stored.iter().filter(|it| it.is_erasure).map(|it| (&*it.path, it)).collect();
     // A single value may differ because it counts the starts, so that needs the second sign.
     let is_stale = |path: &str| {
         let enclosing = path.match_indices(['.', '[']).map(|(end, _)| &path[..end]).chain([path]);
@@ -87,10 +91,13 @@ pub(super) fn durable_paths<E: Environment>(
     let empty = trial::trial(runner, plugin, world, Purpose::RepeatEmpty(0)).state;
     let stored = empty.map(|empty| lost(restarted, &empty)).unwrap_or_default();
     // An entry that an empty disk lacks stands for its whole collection.
-    let paths: BTreeSet<_> =
-        stored.into_iter().map(|it| if it.is_dropped { parent(&it.path).to_owned() } else { it.path }).collect();
+    let paths: BTreeSet<_> = stored
+        .into_iter()
+        .map(|it| if it.is_dropped { parent(&it.path).to_owned() } else { it.path })
+        .collect();
     let volatile: Vec<_> = lost(live, restarted).into_iter().chain(lost(restarted, live)).collect();
-    let is_stable = |path: &String| !volatile.iter().any(|it| contains(path, &it.path) || contains(&it.path, path));
+    let is_stable =
+        |path: &String| !volatile.iter().any(|it| contains(path, &it.path) || contains(&it.path, path));
     paths.into_iter().take(MAX_PATHS).filter(is_stable).collect()
 }
 

@@ -6,6 +6,6 @@ pub(super) mod evidence;
 mod loss;
 pub(super) mod restart;
 mod trial;
-pub(in crate::node) mod watched;
+pub mod watched;
 
-pub(in crate::node) use self::checks::DiskChecks;
+pub use self::checks::DiskChecks;

@@ -46,7 +46,11 @@ pub fn check<E: Environment>(
 
 /// Whether both versions recover the same from the keys that were written since a rehearsal of [`check`]
 /// began. Trying only those keeps the pause short. False means that the whole disk must be checked again.
-pub fn reads_latest_writes<E: Environment>(runner: &mut Runner<E>, checks: &DiskChecks, plugin: &Plugin) -> bool {
+pub fn reads_latest_writes<E: Environment>(
+    runner: &mut Runner<E>,
+    checks: &DiskChecks,
+    plugin: &Plugin,
+) -> bool {
     let Some(keys) = runner.core().written_keys.clone() else { return false };
     if !checks.are_required || keys.is_empty() {
         return true;
@@ -56,9 +60,13 @@ pub fn reads_latest_writes<E: Environment>(runner: &mut Runner<E>, checks: &Disk
     let value = |key: Vec<u8>| Some((key.clone(), Some(runner.core().disk_read(&key).ok()?.ok()??)));
     let latest: Values = keys.into_iter().filter_map(value).collect();
     runner.core().staged = staged;
-    let [old, new] = [&running, plugin].map(|it| trial::trial_on(runner, it, world, Purpose::Recover, Some(&latest)));
-    let reads_all = |it: &Trial| it.failure.is_none() && !it.is_loading && latest.keys().all(|key| it.keys.contains_key(key));
-    let is_kept = |(old, new): (&Saved, &Saved)| old == new || old.version == new.version && lost(old, new).is_empty();
+    let [old, new] =
+        [&running, plugin].map(|it| trial::trial_on(runner, it, world, Purpose::Recover, Some(&latest)));
+    let reads_all = |it: &Trial| {
+        it.failure.is_none() && !it.is_loading && latest.keys().all(|key| it.keys.contains_key(key))
+    };
+    let is_kept =
+        |(old, new): (&Saved, &Saved)| old == new || old.version == new.version && lost(old, new).is_empty();
     reads_all(&old) && reads_all(&new) && old.state.as_ref().zip(new.state.as_ref()).is_some_and(is_kept)
 }
 
@@ -89,7 +97,10 @@ fn start<E: Environment>(
         && checks.unstartable != Some(running.version())
         && trial::trial(runner, &running, world, Purpose::Repeat(failure.events)).failure.is_some();
     if !is_excused {
-        return Err(format!("cannot start from this node's disk, so the next restart would fail: {}", failure.reason));
+        return Err(format!(
+            "cannot start from this node's disk, so the next restart would fail: {}",
+            failure.reason
+        ));
     }
     checks.excused = Some(plugin.version());
     Ok(trial)
@@ -97,7 +108,12 @@ fn start<E: Environment>(
 
 /// If `incoming` used to read every stored key and some of those are gone, the disk was converted. It must then
 /// also read the keys that the running version skips.
-fn add_skipped<E: Environment>(runner: &mut Runner<E>, checks: &mut DiskChecks, old: &mut Trial, incoming: &Plugin) {
+fn add_skipped<E: Environment>(
+    runner: &mut Runner<E>,
+    checks: &mut DiskChecks,
+    old: &mut Trial,
+    incoming: &Plugin,
+) {
     let stored = runner.core().stored_keys();
     let is_converted = |(version, earlier): &(_, Vec<Vec<u8>>)| {
         *version == incoming.version() && earlier.iter().any(|key| stored.binary_search(key).is_err())
@@ -118,7 +134,8 @@ pub(super) fn restart<E: Environment>(
     purpose: Purpose,
 ) -> Trial {
     let mut trial = trial::trial(runner, plugin, world, purpose);
-    let mut repeats = |events| trial::trial(runner, plugin, world, Purpose::RepeatEmpty(events)).failure.is_some();
+    let mut repeats =
+        |events| trial::trial(runner, plugin, world, Purpose::RepeatEmpty(events)).failure.is_some();
     trial.failure.take_if(|failure| !failure.is_certain && repeats(failure.events));
     trial
 }

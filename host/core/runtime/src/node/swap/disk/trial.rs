@@ -78,7 +78,9 @@ pub(super) fn trial_on<E: Environment>(
     let mut run = |end| {
         // Staged writes meet the real disk's limits. The copy adds its own to those of the successor.
         runner.core().staged = Some(staged.clone().unwrap_or_default());
-        runner.with_instance(plugin, world, |it, copy| run_trial(it, copy, purpose, disk, end)).unwrap_or_default()
+        runner
+            .with_instance(plugin, world, |it, copy| run_trial(it, copy, purpose, disk, end))
+            .unwrap_or_default()
     };
     let mut trial = run(usize::MAX);
     // A copy that has crashed cannot save its state, so stop another one before that event.

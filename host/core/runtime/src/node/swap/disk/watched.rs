@@ -1,15 +1,13 @@
 //! Checks that the running version could restart from its own writes. An upgrade asks for that after it has
 //! watched the node.
 
-use std::collections::BTreeSet;
-
 use serde::{Deserialize, Serialize};
 
+use super::checks::DiskChecks;
 use super::evidence::{compare_writes, state_and_disk};
 use super::loss::{durable_paths, parent};
 use super::restart::restart;
 use super::trial::{self, Purpose};
-use super::checks::DiskChecks;
 use crate::guest::{Plugin, Saved};
 use crate::node::Environment;
 use crate::node::runner::Runner;
@@ -28,13 +26,18 @@ pub enum FailedRestart {
 }
 
 /// What the check of a restart has found, and has learned about the disk.
-pub(in crate::node) type Watched = (Option<FailedRestart>, DiskChecks);
+pub type Watched = (Option<FailedRestart>, DiskChecks);
 
 /// Makes a trial start of the running version. `previous` is the version to which the node could roll back.
-pub fn check<E: Environment>(runner: &mut Runner<E>, mut checks: DiskChecks, previous: Option<&Plugin>) -> Watched {
+pub fn check<E: Environment>(
+    runner: &mut Runner<E>,
+    mut checks: DiskChecks,
+    previous: Option<&Plugin>,
+) -> Watched {
     runner.forget_failures();
     let (version, mut failure) = (runner.plugin.version(), failed_restart(runner, &checks, previous));
-    let is_by_design = matches!(failure, Some(FailedRestart::Loss(_))) && restarts_as_before(runner, previous) == Some(true);
+    let is_by_design =
+        matches!(failure, Some(FailedRestart::Loss(_))) && restarts_as_before(runner, previous) == Some(true);
     if let Some(reason) = runner.failure() {
         failure = Some(FailedRestart::Unchecked(reason));
     } else if is_by_design {
@@ -59,7 +62,11 @@ fn restarts_as_before<E: Environment>(runner: &mut Runner<E>, previous: Option<&
     Some(lost(&old, &new).into_iter().filter(|it| !it.was_blank).chain(added).next().is_none())
 }
 
-fn failed_restart<E: Environment>(runner: &mut Runner<E>, checks: &DiskChecks, previous: Option<&Plugin>) -> Option<FailedRestart> {
+fn failed_restart<E: Environment>(
+    runner: &mut Runner<E>,
+    checks: &DiskChecks,
+    previous: Option<&Plugin>,
+) -> Option<FailedRestart> {
     checks.are_required.then_some(())?;
     let (plugin, world) = (runner.plugin.clone(), runner.core().present());
     let durable = checks.durable.iter().find(|it| it.0 == plugin.version());

@@ -29,7 +29,7 @@ pub fn prepare<E: Environment>(swap: &Swap, runner: &mut Runner<E>, last: Progre
 }
 
 /// Keeps what a handover has found out about an obstacle, and returns that obstacle.
-pub(in crate::node::swap) fn note<E: Environment>(swap: &mut Swap, core: &mut Core<E>, obstacle: Obstacle) -> Obstacle {
+pub fn note<E: Environment>(swap: &mut Swap, core: &mut Core<E>, obstacle: Obstacle) -> Obstacle {
     match &obstacle {
         Obstacle::Lost(finding) => swap.wait().finding = Some(finding.clone()),
         // The withheld calls were no polls, so the current window withholds no more.
@@ -65,7 +65,9 @@ pub fn wait_for<E: Environment>(
             wait.admission.is_drained() || is_rolling_back || is_holding && occasion == Occasion::Event
         }
         // A handler that is still open after a whole window is probably waiting for the unreachable peer.
-        Obstacle::Handlers(_) | Obstacle::Busy => (occasion, peers) != (Occasion::EndOfWindow, Peers::Unreachable),
+        Obstacle::Handlers(_) | Obstacle::Busy => {
+            (occasion, peers) != (Occasion::EndOfWindow, Peers::Unreachable)
+        }
         _ => found != Some(Prospect::Futile),
     };
     if obstacle.is_endless() && wait.schedule.has_deadline() {

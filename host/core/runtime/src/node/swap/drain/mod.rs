@@ -7,5 +7,5 @@
 //!   deferred meanwhile. This stops loops that would otherwise have a call open at all times.
 //! - The **barrier** makes new jobs wait until they are **admitted**.
 
-pub(in crate::node) mod hold;
+pub mod hold;
 pub(super) mod survey;

@@ -33,15 +33,21 @@ pub(super) fn loss<E: Environment>(
     }
     let old_initial = runner.with_fresh(&outgoing, snapshot);
     let new_initial = runner.with_fresh(incoming, snapshot);
-    let without_data = old_initial.as_ref().and_then(|it| runner.restored_state(incoming, it, with_init, world));
+    let without_data =
+        old_initial.as_ref().and_then(|it| runner.restored_state(incoming, it, with_init, world));
     let without_data = without_data.as_ref().or(new_initial.as_ref());
     // A key that the other state lacks is data, as in Go's `map[K]struct{}`.
     let is_empty = |reference: &Saved| {
-        diff::losses(&converted.bytes, &reference.bytes).is_some_and(|kept| kept.iter().all(|it| it.was_blank && !it.is_dropped))
+        diff::losses(&converted.bytes, &reference.bytes)
+            .is_some_and(|kept| kept.iter().all(|it| it.was_blank && !it.is_dropped))
     };
-    if without_data.into_iter().chain(&new_initial).any(is_empty) && has_data(runner, saved, old_initial.as_ref()) {
+    if without_data.into_iter().chain(&new_initial).any(is_empty)
+        && has_data(runner, saved, old_initial.as_ref())
+    {
         let old = quote(String::from_utf8_lossy(&saved.bytes).trim_end());
-        return Some(format!("the conversion from version {from} leaves an empty state; check it against the old state, {old}"));
+        return Some(format!(
+            "the conversion from version {from} leaves an empty state; check it against the old state, {old}"
+        ));
     }
     let states = [Some(saved), Some(converted), old_initial.as_ref(), new_initial.as_ref(), without_data];
     let mut omitted = Vec::new();
@@ -65,7 +71,8 @@ fn has_data<E: Environment>(runner: &mut Runner<E>, saved: &Saved, initial: Opti
         Forecast::new(&outgoing).run_until(instance, STEPS);
         Some((snapshot(instance).is_none_or(|later| later == other), other))
     });
-    let (is_static, random) = idle.map(|(is_static, other)| (is_static, lost_paths(&other, initial))).unwrap_or_default();
+    let (is_static, random) =
+        idle.map(|(is_static, other)| (is_static, lost_paths(&other, initial))).unwrap_or_default();
     lost(saved, initial).iter().filter(|it| !random.contains(&it.path)).any(|it| {
         let is_entry = it.is_dropped && !it.path.contains("].");
         is_entry || !it.was_blank && (is_static || it.was_list)
@@ -76,7 +83,8 @@ fn has_data<E: Environment>(runner: &mut Runner<E>, saved: &Saved, initial: Opti
 fn find_omitted(path: &str, values: [Option<&str>; 5], depth: usize, omitted: &mut Vec<String>) {
     let [Some(before), Some(after), old_initial, new_initial, without_data] = values else { return };
     let name = |path: &str| format!("`{}`", quote(path.trim_start_matches('.')));
-    let equals = |one: &str, other: Option<&str>| other.is_some_and(|it| keeps_data(one, it) && keeps_data(it, one));
+    let equals =
+        |one: &str, other: Option<&str>| other.is_some_and(|it| keeps_data(one, it) && keeps_data(it, one));
     if before == after {
         return;
     }
@@ -100,7 +108,8 @@ fn find_omitted(path: &str, values: [Option<&str>; 5], depth: usize, omitted: &m
             Json::Empty | Json::Scalar(_) => Default::default(),
         });
         let is_lost = |(key, old): &(String, diff::Field<'_>)| {
-            let is_flat = |new: &diff::Field<'_>| old.has_data && (!new.has_data || old.is_varied && !new.is_varied);
+            let is_flat =
+                |new: &diff::Field<'_>| old.has_data && (!new.has_data || old.is_varied && !new.is_varied);
             !key.starts_with(CHANGES) && new.get(key).is_some_and(is_flat)
         };
         omitted.extend(old.into_iter().filter(is_lost).map(|(key, _)| name(&format!("{path}.*.{key}"))));
@@ -126,7 +135,8 @@ mod tests {
             ([r#"{"k":{"b":2},"l":{"b":3}}"#, r#"{"k":{"b":1},"l":{"b":1}}"#, "{}", "{}", "{}"], "`it.*.b`"),
             ([r#"{"k":{"b":1},"l":{"b":2}}"#, r#"{"k":{"b":0},"l":{"b":1}}"#, "{}", "{}", "{}"], ""),
         ] {
-            let states = [before, after, old_initial, new_initial, without_data].map(|it| format!(r#"{{"it":{it}}}"#));
+            let states =
+                [before, after, old_initial, new_initial, without_data].map(|it| format!(r#"{{"it":{it}}}"#));
             let mut omitted = Vec::new();
             find_omitted("", states.each_ref().map(|it| Some(&**it)), 0, &mut omitted);
             assert_eq!(omitted.concat(), expected, "{row:?}");

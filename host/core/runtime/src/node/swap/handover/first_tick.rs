@@ -49,7 +49,12 @@ pub(super) fn keep_unprocessed<E: Environment>(
 
 /// Whether a start does something with the values that it removes: the state gains others, its output depends
 /// on them, or the running version starts in the same way. The search has shown that the last loses no work.
-fn passes_on<E: Environment>(runner: &mut Runner<E>, incoming: &Plugin, saved: &Saved, started: &Saved) -> bool {
+fn passes_on<E: Environment>(
+    runner: &mut Runner<E>,
+    incoming: &Plugin,
+    saved: &Saved,
+    started: &Saved,
+) -> bool {
     let (outgoing, world) = (runner.plugin.clone(), runner.core().present());
     let observe = |copy: &mut Instance<E>| {
         let (state, core) = (snapshot(copy)?, &copy.host().core);

@@ -3,12 +3,12 @@
 
 mod conversion;
 mod first_tick;
-pub(in crate::node) mod plan;
+pub mod plan;
 mod search;
 mod source;
 mod successor;
 mod type_table;
-pub(in crate::node) mod variables;
+pub mod variables;
 mod verification;
 
 use self::plan::{Installation, Plan, Purpose, Source};
@@ -47,7 +47,11 @@ pub(super) fn hand_over<E: Environment>(
     // 5. Collect every loss, so that one refusal names all that force would accept.
     let losses = losses(runner, checks, plan, &successor, &mut search);
     let verdict = conclusive(runner, losses).and_then(|losses| {
-        if losses.iter().all(|loss| plan.accepts.loss(loss)) { Ok(losses) } else { Err(Refusal::Loses(losses)) }
+        if losses.iter().all(|loss| plan.accepts.loss(loss)) {
+            Ok(losses)
+        } else {
+            Err(Refusal::Loses(losses))
+        }
     });
     let notes = search.notes(&successor);
     let installation = verdict.map(|accepted| successor.installation(accepted, notes));
@@ -72,7 +76,9 @@ fn losses<E: Environment>(
         _ if plan.source == Source::Nothing => Ok(None),
         Purpose::Rollback if successor.is_resuming => Ok(None),
         Purpose::Rollback => disk::restart::check_rollback(runner, checks, &plan.plugin).map(|()| None),
-        _ if plan.is_rehearsed && disk::restart::reads_latest_writes(runner, checks, &plan.plugin) => Ok(None),
+        _ if plan.is_rehearsed && disk::restart::reads_latest_writes(runner, checks, &plan.plugin) => {
+            Ok(None)
+        }
         _ => disk::restart::check(runner, checks, &plan.plugin, successor.started.as_ref()),
     };
     let mut losses = search.losses(plan, successor)?;

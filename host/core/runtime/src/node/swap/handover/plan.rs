@@ -19,7 +19,7 @@ pub type Reload<'a> = dyn FnMut(Option<&Saved>) -> Option<Saved> + 'a;
 /// Replaces the state that a swap hands over, or refuses the swap.
 pub type StateEditor = Arc<dyn Fn(Saved, &mut Reload<'_>) -> Result<Saved, String> + Send + Sync>;
 
-pub(in crate::node) struct Plan {
+pub struct Plan {
     pub plugin: Plugin,
     pub source: Source,
     pub purpose: Purpose,
@@ -42,7 +42,7 @@ pub(in crate::node) struct Plan {
 
 /// What a successor starts with.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(in crate::node) enum Source {
+pub enum Source {
     /// The state that the running guest saves.
     State,
     /// The recorded events. It thus gets the running guest's tasks too, including those that have crashed.
@@ -56,7 +56,7 @@ pub(in crate::node) enum Source {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(in crate::node) enum Purpose {
+pub enum Purpose {
     Swap,
     /// Make every check of a swap, and then discard the successor.
     DryRun,
@@ -65,7 +65,7 @@ pub(in crate::node) enum Purpose {
 
 /// What the node has found out about the guest's work without saving its state.
 #[derive(Clone, Default)]
-pub(in crate::node) struct Survey {
+pub struct Survey {
     pub obstacle: Option<Obstacle>,
     pub work: Vec<Work>,
     /// In a rollback, a description and the hashes of the open calls that may be long polls.
@@ -74,7 +74,7 @@ pub(in crate::node) struct Survey {
 
 /// The losses that do not stop a handover.
 #[derive(Clone)]
-pub(in crate::node) enum Accepts {
+pub enum Accepts {
     Nothing,
     /// The work that a crash has ended already.
     CrashedTasks,
@@ -85,7 +85,7 @@ pub(in crate::node) enum Accepts {
 
 /// A handover that has passed its checks.
 #[derive(Serialize, Deserialize)]
-pub(in crate::node) struct Installation {
+pub struct Installation {
     pub state: Handover,
     pub accepted: Vec<Loss>,
     /// What the operator should know, although correct plugins cause it too.
@@ -96,7 +96,7 @@ pub(in crate::node) struct Installation {
 }
 
 #[derive(Serialize, Deserialize)]
-pub(in crate::node) struct Note {
+pub struct Note {
     pub is_warning: bool,
     pub text: String,
 }

@@ -46,21 +46,31 @@ struct Found {
 }
 
 impl Search {
-    pub fn start<E: Environment>(runner: &mut Runner<E>, plan: &Plan, saved: Option<&Saved>) -> Result<Search, Stop> {
+    pub fn start<E: Environment>(
+        runner: &mut Runner<E>,
+        plan: &Plan,
+        saved: Option<&Saved>,
+    ) -> Result<Search, Stop> {
         let mut search =
             Search { copy: None, found: Found::default(), toolchain: runner.plugin.toolchain, overdue: None };
         // A replay brings all work and variables back.
         let (Some(saved), Source::State) = (saved, plan.source) else { return Ok(search) };
         search.overdue = summarize(runner.core().calls.awaited_destinations()).map(|names| {
-            let callers = summarize(plan.survey.work.iter().filter(|work| work.is_calling).map(|work| &*work.name));
+            let callers =
+                summarize(plan.survey.work.iter().filter(|work| work.is_calling).map(|work| &*work.name));
             let callers = callers.map(|names| format!(" in {names}")).unwrap_or_default();
             format!("the host gave up an overdue call to {names}{callers}, {MAY_REPEAT}")
         });
-        if runner.can_fork() && (runner.plugin.lists_variables() || lost_work::can_act(runner, &plan.survey.work)) {
+        if runner.can_fork()
+            && (runner.plugin.lists_variables() || lost_work::can_act(runner, &plan.survey.work))
+        {
             let find = |runner: &mut Runner<E>| {
-                find(runner, plan, saved).unwrap_or_else(|trap| Found { failure: Some(trap.reason), ..Found::default() })
+                find(runner, plan, saved)
+                    .unwrap_or_else(|trap| Found { failure: Some(trap.reason), ..Found::default() })
             };
-            let copy = search.copy.insert(Background::fork(runner, &plan.plugin, find).map_err(Refusal::CannotCheck)?);
+            let copy = search
+                .copy
+                .insert(Background::fork(runner, &plan.plugin, find).map_err(Refusal::CannotCheck)?);
             // The copy starts at its first poll, and may have ended by the time that returns.
             if let Some(found) = copy.wait(Duration::ZERO) {
                 search.conclude(found);
@@ -123,7 +133,8 @@ impl Search {
     }
 
     pub fn notes<E>(self, successor: &Successor<E>) -> Vec<Note> {
-        let unchecked = self.found.comparison.unchecked.map(|part| format!("the host could not check {part}"));
+        let unchecked =
+            self.found.comparison.unchecked.map(|part| format!("the host could not check {part}"));
         let warnings = successor.skipped_init.clone().into_iter().chain(self.overdue);
         let warnings = warnings.map(|text| Note { is_warning: true, text });
         warnings.chain(unchecked.map(|text| Note { is_warning: false, text })).collect()
@@ -135,18 +146,22 @@ fn find<E: Environment>(runner: &mut Runner<E>, plan: &Plan, saved: &Saved) -> R
     if runner.plugin.lists_variables() {
         match saving::query(runner, Event::ListVariables, |guest| guest.variables())? {
             Ok(report) => found.variables = report.unwrap_or_default(),
-            Err(trap) => found.failure = Some(format!("the running plugin cannot list its variables: {trap}")),
+            Err(trap) => {
+                found.failure = Some(format!("the running plugin cannot list its variables: {trap}"))
+            }
         }
     }
     let long_polls = plan.survey.long_polls.clone();
-    let awaited = long_polls.filter(|(_, digests)| !polls::are_restarted(runner, &plan.plugin, saved, digests));
+    let awaited =
+        long_polls.filter(|(_, digests)| !polls::are_restarted(runner, &plan.plugin, saved, digests));
     found.calls = awaited.map(|(calls, _)| calls).or_else(|| plan.polls.unconfirmed(runner));
     if found.calls.is_none() || plan.is_overdue {
         // A task that waits to begin a job may have needed a reply to get there. Without that reply, the
         // reloaded copy would never reach the job, although the state has all of its data.
         runner.core().uses_replies = runner.core().calls.has_waiting_jobs();
         let (work, earlier) = (plan.survey.work.clone(), plan.finding.as_deref());
-        found.comparison = lost_work::compare_copies(runner, &plan.plugin, saved, work, plan.crashed, earlier);
+        found.comparison =
+            lost_work::compare_copies(runner, &plan.plugin, saved, work, plan.crashed, earlier);
         runner.core().uses_replies = false;
     }
     found.failure = runner.failure().or(found.failure);

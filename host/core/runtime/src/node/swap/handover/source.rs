@@ -4,13 +4,13 @@ use std::sync::Arc;
 
 use super::plan::{Plan, Source};
 use crate::guest::{Plugin, Saved};
+use crate::node::Environment;
 use crate::node::runner::Runner;
 use crate::node::runner::copies::snapshot;
 use crate::node::runner::startup::Step;
 use crate::node::swap::obstacle::Obstacle;
 use crate::node::swap::refusal::{Refusal, Stop};
 use crate::node::swap::saving;
-use crate::node::Environment;
 
 #[derive(Default)]
 pub(super) struct States {

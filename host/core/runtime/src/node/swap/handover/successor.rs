@@ -69,7 +69,12 @@ impl<E: Environment> Successor<E> {
         successor.unless_failed(runner, result)
     }
 
-    fn new(instance: Instance<E>, checkpoint: Option<Checkpoint>, plan: &Plan, states: &States) -> Successor<E> {
+    fn new(
+        instance: Instance<E>,
+        checkpoint: Option<Checkpoint>,
+        plan: &Plan,
+        states: &States,
+    ) -> Successor<E> {
         Successor {
             instance,
             checkpoint,
@@ -94,13 +99,18 @@ impl<E: Environment> Successor<E> {
         let host = runner.guest.host();
         let checkpoint = Checkpoint {
             mark: host.core.begin_event(),
-            outstanding: if plan.source == Source::Fresh { host.core.take_outstanding() } else { host.core.outstanding() },
+            outstanding: if plan.source == Source::Fresh {
+                host.core.take_outstanding()
+            } else {
+                host.core.outstanding()
+            },
             tape: host.tape.replace(Box::default()),
             gate: std::mem::take(&mut host.core.gate),
         };
         host.core.forget_predecessor(&checkpoint.gate);
         host.core.stage_writes();
-        let (mark, is_new) = (checkpoint.mark, plan.purpose != Purpose::Rollback && !runner.runs(&plan.plugin));
+        let (mark, is_new) =
+            (checkpoint.mark, plan.purpose != Purpose::Rollback && !runner.runs(&plan.plugin));
         let mut successor = match runner.guest.successor(&plan.plugin) {
             Ok(instance) => Successor::new(instance, Some(checkpoint), plan, states),
             Err(trap) => {
@@ -119,20 +129,29 @@ impl<E: Environment> Successor<E> {
         let Successor { instance, startup, .. } = self;
         let Some(saved) = &self.loaded else {
             startup.steps.push(Step::Init);
-            return if self.source == Source::Fresh { runner.run_step(instance, &Step::Init, None) } else { Ok(()) };
+            return if self.source == Source::Fresh {
+                runner.run_step(instance, &Step::Init, None)
+            } else {
+                Ok(())
+            };
         };
         runner.restore(instance, saved, startup)?;
         runner.start(instance, saved, startup)?;
-        self.variables =
-            instance.variables().map_err(|trap| format!("the new plugin crashed while taking over: {trap}"))?;
+        self.variables = instance
+            .variables()
+            .map_err(|trap| format!("the new plugin crashed while taking over: {trap}"))?;
         let started = instance.snapshot().unwrap_or_else(|trap| Err(format!("`save` crashed: {trap}")));
-        self.started =
-            started.map_err(|reason| format!("the new plugin cannot save the state that it loaded: {reason}"))?;
+        self.started = started
+            .map_err(|reason| format!("the new plugin cannot save the state that it loaded: {reason}"))?;
         startup.steps.extend([Event::ListVariables, Event::Snapshot].map(Step::Event));
         Ok(())
     }
 
-    fn unless_failed(self, runner: &mut Runner<E>, result: Result<(), String>) -> Result<Successor<E>, Refusal> {
+    fn unless_failed(
+        self,
+        runner: &mut Runner<E>,
+        result: Result<(), String>,
+    ) -> Result<Successor<E>, Refusal> {
         let Err(reason) = result else { return Ok(self) };
         self.discard(runner);
         Err(Refusal::CannotStart(reason))
@@ -164,7 +183,9 @@ impl<E: Environment> Successor<E> {
         let without = runner.restored_state(version, saved, false, world)?;
         // Ignore the paths that differ even without `init`, such as timestamps.
         let noisy_paths = lost_paths(&without, saved);
-        let gain = lost(&with_init, &without).into_iter().find(|it| !it.was_blank && !noisy_paths.contains(&it.path))?;
+        let gain = lost(&with_init, &without)
+            .into_iter()
+            .find(|it| !it.was_blank && !noisy_paths.contains(&it.path))?;
         Some(format!(
             "`load` keeps what `init` puts into `{}`; let it replace that value",
             quote(gain.path.trim_start_matches('.'))
@@ -198,7 +219,11 @@ impl<E: Environment> Successor<E> {
         // The successor's deadlines count from the start of the attempt. After a long pause, its timers would
         // be early, and its calls would time out before they are sent.
         core.calls.postpone_since(&outstanding.calls, pause_ns);
-        if self.loaded.is_some() && !self.startup.with_init && core.gate.disk_format.is_none() && plugin.has_disk() {
+        if self.loaded.is_some()
+            && !self.startup.with_init
+            && core.gate.disk_format.is_none()
+            && plugin.has_disk()
+        {
             runner.core().gate.disk_format = runner.declared_format(plugin);
         }
         let host = runner.guest.host();
@@ -225,7 +250,8 @@ impl<E: Environment> Successor<E> {
 impl<E> Successor<E> {
     /// The top-level fields that its state has gained.
     pub fn new_fields(&self) -> Vec<String> {
-        let keys = |saved: Option<&Saved>| saved.map(|it| diff::top_level_keys(&it.bytes)).unwrap_or_default();
+        let keys =
+            |saved: Option<&Saved>| saved.map(|it| diff::top_level_keys(&it.bytes)).unwrap_or_default();
         keys(self.started.as_ref()).difference(&keys(self.loaded.as_deref())).cloned().collect()
     }
 }

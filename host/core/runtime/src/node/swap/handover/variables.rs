@@ -42,7 +42,8 @@ struct Variable {
 /// Saves the guest's state, and describes what a swap would lose. The guest must not run afterwards, because
 /// these calls are not recorded, and may trap.
 pub fn final_warnings<E: Environment>(runner: &mut Runner<E>) -> Vec<String> {
-    let unsavable = |reason: &str| vec![format!("a hot swap would fail: {}", excerpt(reason, MAX_WARNING_CHARS))];
+    let unsavable =
+        |reason: &str| vec![format!("a hot swap would fail: {}", excerpt(reason, MAX_WARNING_CHARS))];
     let world = runner.core().present();
     runner.isolated(world, |runner| match runner.guest.snapshot() {
         Ok(Ok(_)) => warnings(&runner.guest.variables().ok().flatten().unwrap_or_default()),
@@ -91,7 +92,9 @@ impl Variable {
 
     /// Whether neither `load` nor the start hook has given this variable the value of `old`.
     fn lacks(&self, old: &Variable) -> bool {
-        self.prepared == self.restored && self.restored.as_ref().is_some_and(|it| *it != old.now) && self.now != old.now
+        self.prepared == self.restored
+            && self.restored.as_ref().is_some_and(|it| *it != old.now)
+            && self.now != old.now
     }
 }
 
@@ -104,16 +107,20 @@ fn describe(old: &str, new: &str, new_fields: impl Fn() -> Vec<String>) -> Optio
     let [old, new] = [old, new].map(parse);
     let added = Vec::from_iter(new.iter().filter(|new| !old.iter().any(|old| old.is(new))));
     let reset = |old: &Variable| match new.iter().find(|new| new.is(old)) {
-        Some(new) if has_alias(&old.started) || !has_alias(&new.restored) => new.lacks(old).then_some(new.line),
+        Some(new) if has_alias(&old.started) || !has_alias(&new.restored) => {
+            new.lacks(old).then_some(new.line)
+        }
         // The variable is gone. That is no loss, unless it lives on under another name or as a new field.
         _ => {
             let is_renamed = added.iter().any(|new| new.prepared == old.started && new.lacks(old))
                 && !added.iter().any(|new| new.now == old.now || new.prepared != new.restored);
-            (is_renamed || new_fields().iter().any(|it| it.eq_ignore_ascii_case(&old.name))).then_some(old.line)
+            (is_renamed || new_fields().iter().any(|it| it.eq_ignore_ascii_case(&old.name)))
+                .then_some(old.line)
         }
     };
     let changed = old.iter().filter(|old| old.started.as_ref().is_some_and(|started| *started != old.now));
-    let names = Vec::from_iter(changed.filter_map(|it| Some(format!("`{}` ({}:{})", it.name, it.file, reset(it)?))));
+    let names =
+        Vec::from_iter(changed.filter_map(|it| Some(format!("`{}` ({}:{})", it.name, it.file, reset(it)?))));
     (!names.is_empty()).then(|| {
         format!(
             "the swap would reset {}, which the running version's state lacks. Keep each such variable in the \
@@ -160,11 +167,15 @@ mod tests {
 
     #[test]
     fn a_variable_may_be_removed_but_not_renamed_or_moved_without_its_value() {
-        let old = json!([{"name": "next", "file": "a.js", "line": 3, "started": "0", "now": "7"}]).to_string();
+        let old =
+            json!([{"name": "next", "file": "a.js", "line": 3, "started": "0", "now": "7"}]).to_string();
         let other = |restored| json!([{"name": "id", "file": "a.js", "line": 3, "prepared": "0", "restored": restored, "now": restored}]);
-        for row @ (new, field, is_named) in
-            &[(json!([]), "total", false), (json!([]), "Next", true), (other("0"), "total", true), (other("7"), "total", false)]
-        {
+        for row @ (new, field, is_named) in &[
+            (json!([]), "total", false),
+            (json!([]), "Next", true),
+            (other("0"), "total", true),
+            (other("7"), "total", false),
+        ] {
             let loss = describe(&old, &new.to_string(), || vec![(*field).to_owned()]);
             assert_eq!(loss.is_some(), *is_named, "{row:?}");
         }

@@ -24,7 +24,8 @@ use crate::node::swap::refusal::{Data, Loss};
 /// broken clock.
 const LONG_AGO: VirtualWorld = VirtualWorld { now_ns: 1, wall_clock_ns: 1_000_000_000, seed: 0 };
 
-const ADVICE: &str = "Keep the old names and types, or increase the state's version and convert the old state";
+const ADVICE: &str =
+    "Keep the old names and types, or increase the state's version and convert the old state";
 
 const REPEATED_WRITE: &str = "the new plugin repeats a write of its `init` to a key-value service, which would \
     overwrite later values. Write the key only if it is missing";
@@ -46,14 +47,18 @@ pub(super) fn losses<E: Environment>(
     let (Successor { startup, started, .. }, mut losses) = (successor, Vec::new());
     let of_state = |text| Loss::Data(Data::State, text);
     if plan.source == Source::Replay {
-        return Vec::from_iter((!is_replica(runner, plan, successor)).then(|| of_state("the replay differs".into())));
+        return Vec::from_iter(
+            (!is_replica(runner, plan, successor)).then(|| of_state("the replay differs".into())),
+        );
     }
     let Some(saved) = successor.loaded.as_deref() else { return losses };
     losses.extend(startup.loss.clone().map(of_state));
     let later = started.is_none().then(|| started_state(runner, &plan.plugin, saved)).flatten();
     match started.as_ref().or(later.as_ref()) {
         _ if successor.is_resuming => {}
-        None => losses.push(Loss::Unchecked("the state cannot be verified, because the plugin stays busy after `load`".into())),
+        None => losses.push(Loss::Unchecked(
+            "the state cannot be verified, because the plugin stays busy after `load`".into(),
+        )),
         Some(started) if started == saved => {}
         Some(started) => {
             losses.extend(type_table::unread(&saved.bytes, &started.bytes).map(of_state));
@@ -74,7 +79,15 @@ pub(super) fn losses<E: Environment>(
     // A write that a new node would make too initializes a key. Those of this node's own `init` were skipped.
     let is_repeated = !startup.writes.is_empty()
         && runner.with_fresh(&plan.plugin, |instance| {
-            Some(instance.host().tape.as_ref()?.imports.iter().any(|it| startup.writes.contains(&it.arguments)))
+            Some(
+                instance
+                    .host()
+                    .tape
+                    .as_ref()?
+                    .imports
+                    .iter()
+                    .any(|it| startup.writes.contains(&it.arguments)),
+            )
         }) == Some(true);
     losses.extend(is_repeated.then(|| of_state(REPEATED_WRITE.to_owned())));
     losses
@@ -86,13 +99,16 @@ fn is_replica<E: Environment>(runner: &mut Runner<E>, plan: &Plan, successor: &S
     let is_kept = |before: &Saved, after: &Saved| {
         let drops_only_blanks = |lost: Vec<diff::Loss>| lost.iter().all(|it| it.was_blank && it.is_dropped);
         before == after
-            || before.version == after.version && diff::losses(&before.bytes, &after.bytes).is_some_and(drops_only_blanks)
+            || before.version == after.version
+                && diff::losses(&before.bytes, &after.bytes).is_some_and(drops_only_blanks)
     };
     if let Some((before, after)) = successor.loaded.as_deref().zip(successor.started.as_ref()) {
         return is_kept(before, after);
     }
     let first = runner.recording.as_ref().and_then(|recording| recording.start.clone());
-    first.is_some_and(|first| started_state(runner, &plan.plugin, &first).is_some_and(|it| is_kept(&first, &it)))
+    first.is_some_and(|first| {
+        started_state(runner, &plan.plugin, &first).is_some_and(|it| is_kept(&first, &it))
+    })
 }
 
 impl Pair<'_> {
@@ -103,15 +119,18 @@ impl Pair<'_> {
         found.first()?;
         let (outgoing, world) = (runner.plugin.clone(), runner.core().present());
         // Without `handover`, `load` also runs the start hook, so their changes cannot be told apart.
-        let restored = plan.plugin.has_handover().then(|| runner.restored_state(&plan.plugin, saved, with_init, world));
+        let restored =
+            plan.plugin.has_handover().then(|| runner.restored_state(&plan.plugin, saved, with_init, world));
         let by_load = restored.flatten().map(|restored| lost_paths(saved, &restored));
-        let is_by_load = |it: &diff::Loss| it.has_twin || by_load.as_ref().is_none_or(|paths| paths.contains(&it.path));
+        let is_by_load =
+            |it: &diff::Loss| it.has_twin || by_load.as_ref().is_none_or(|paths| paths.contains(&it.path));
         let own = |runner: &mut Runner<E>| {
             started_state(runner, &outgoing, saved).map(|it| lost_paths(saved, &it)).unwrap_or_default()
         };
         let of_both = found.iter().any(is_by_load).then(|| own(runner));
         let is_of_both = |it: &diff::Loss| of_both.as_ref().is_some_and(|paths| paths.contains(&it.path));
-        let mut by_hook: Vec<_> = found.extract_if(.., |it| !it.is_rounding && (!is_by_load(it) || is_of_both(it))).collect();
+        let mut by_hook: Vec<_> =
+            found.extract_if(.., |it| !it.is_rounding && (!is_by_load(it) || is_of_both(it))).collect();
         let mut harmless: FxHashSet<_> = by_hook.iter().map(|it| it.path.clone()).collect();
         self.keep_harmful(runner, search, &mut by_hook);
         by_hook.iter().for_each(|loss| _ = harmless.remove(&loss.path));
@@ -122,14 +141,19 @@ impl Pair<'_> {
         // still has its initial value, so the field must also be blank, change anyway, or have a successor.
         let of_both = of_both.unwrap_or_else(|| own(runner));
         let is_volatile = |it: &diff::Loss| of_both.contains(&it.path);
-        let may_go = |it: &diff::Loss| it.was_blank || it.is_dropped && (plan.is_return || it.has_twin || is_volatile(it));
-        let is_restored = |it: &diff::Loss| harmless.contains(&it.path) || it.is_replacement() && is_volatile(it);
+        let may_go = |it: &diff::Loss| {
+            it.was_blank || it.is_dropped && (plan.is_return || it.has_twin || is_volatile(it))
+        };
+        let is_restored =
+            |it: &diff::Loss| harmless.contains(&it.path) || it.is_replacement() && is_volatile(it);
         if found.iter().all(|it| may_go(it) && (it.is_dropped || !is_volatile(it)))
-            && started_state(runner, &outgoing, started).is_some_and(|again| lost(saved, &again).iter().all(is_restored))
+            && started_state(runner, &outgoing, started)
+                .is_some_and(|again| lost(saved, &again).iter().all(is_restored))
         {
             return None;
         }
-        let (erased, lost): (Vec<_>, Vec<_>) = found.into_iter().partition(|it| is_volatile(it) && !it.is_rounding);
+        let (erased, lost): (Vec<_>, Vec<_>) =
+            found.into_iter().partition(|it| is_volatile(it) && !it.is_rounding);
         let mark = format!("If a field changes on purpose, begin its saved name with `{CHANGES}`");
         Some(match list(&lost) {
             _ if lost.is_empty() => format!(
@@ -155,7 +179,8 @@ impl Pair<'_> {
         }
         // The initial state has no records, but the default of their new field is the same in all of them.
         let (known, mut fields) = (diff::fields([before]), diff::fields([after]));
-        fields.retain(|key, it| !known.contains_key(key) && !it.is_varied && !it.first.starts_with(['[', '{']));
+        fields
+            .retain(|key, it| !known.contains_key(key) && !it.is_varied && !it.first.starts_with(['[', '{']));
         let initial = runner.with_fresh(&self.plan.plugin, snapshot);
         fields.extend(diff::fields(initial.as_ref().and_then(|it| diff::text_of(&it.bytes))));
         let defaults = fields.into_iter().map(|(key, field)| (key, field.first)).collect();
@@ -163,13 +188,20 @@ impl Pair<'_> {
     }
 
     /// Removes the changes that a start hook may make. Each test needs a copy, so it runs only if any are left.
-    fn keep_harmful<E: Environment>(&self, runner: &mut Runner<E>, search: &mut Search, changes: &mut Vec<diff::Loss>) {
+    fn keep_harmful<E: Environment>(
+        &self,
+        runner: &mut Runner<E>,
+        search: &mut Search,
+        changes: &mut Vec<diff::Loss>,
+    ) {
         let (incoming, saved) = (&self.plan.plugin, self.saved);
         // A clock or a counter advances, and does not return to its initial value.
         changes.retain(|it| !(it.is_replacement() && it.was_blank));
         if changes.iter().any(diff::Loss::is_replacement) {
-            let advanced = runner.with_fresh(incoming, snapshot).map(|initial| lost_paths(self.started, &initial));
-            let has_advanced = |path: &str| advanced.iter().flatten().any(|outer| diff::contains(outer, path));
+            let advanced =
+                runner.with_fresh(incoming, snapshot).map(|initial| lost_paths(self.started, &initial));
+            let has_advanced =
+                |path: &str| advanced.iter().flatten().any(|outer| diff::contains(outer, path));
             changes.retain(|it| !(it.is_replacement() && has_advanced(&it.path)));
         }
         // An entry has expired if an earlier start would keep it.
@@ -180,7 +212,13 @@ impl Pair<'_> {
             changes.retain(|it| regardless.contains(&it.path));
         }
         if !changes.is_empty() {
-            first_tick::keep_unprocessed(runner, incoming, (saved, self.started), search.due_changes(), changes);
+            first_tick::keep_unprocessed(
+                runner,
+                incoming,
+                (saved, self.started),
+                search.due_changes(),
+                changes,
+            );
         }
     }
 
@@ -189,7 +227,8 @@ impl Pair<'_> {
     fn binary_difference<E: Environment>(&self, runner: &mut Runner<E>) -> Option<String> {
         let (before, after, outgoing) = (&self.saved.bytes, &self.started.bytes, runner.plugin.clone());
         let is_whole = |bytes: &[u8]| bytes.starts_with(before) || is_permutation(before, bytes);
-        let is_erased = after.len() < before.len() || before.iter().zip(after).all(|(old, new)| old == new || *new == 0);
+        let is_erased =
+            after.len() < before.len() || before.iter().zip(after).all(|(old, new)| old == new || *new == 0);
         let is_kept = is_whole(after)
             || !is_erased
                 && started_state(runner, &outgoing, self.saved).is_some_and(|own| !is_whole(&own.bytes))

@@ -17,7 +17,7 @@ use crate::node::{Environment, Event};
 
 /// The number of time steps for which the running copy is simulated. Each is four times as long as the last,
 /// up to an hour, so that both short deadlines and long leases expire.
-pub(in crate::node::swap) const STEPS: u32 = 12;
+pub const STEPS: u32 = 12;
 const FIRST_STEP_NS: u64 = 250_000_000;
 const MAX_STEP_NS: u64 = 3_600_000_000_000;
 
@@ -33,10 +33,10 @@ const MAX_BYTES: usize = 2 << 20;
 const UNKNOWN_TIMER: u64 = 1 << 52;
 
 /// How a state has changed, by path.
-pub(in crate::node::swap) type Changes = BTreeMap<String, Change>;
+pub type Changes = BTreeMap<String, Change>;
 
 #[derive(Clone, Default, Serialize, Deserialize)]
-pub(in crate::node::swap) struct Change {
+pub struct Change {
     pub is_erasure: bool,
     /// Describes the old and the new value. It is empty if values were only added, or if the state is not
     /// JSON.
@@ -44,7 +44,7 @@ pub(in crate::node::swap) struct Change {
 }
 
 #[derive(Default, Serialize, Deserialize)]
-pub(in crate::node::swap) struct Forecast {
+pub struct Forecast {
     pub traffic: Traffic,
     pub changes: Changes,
     /// The copy's tasks at the start, after [`SHORT_STEPS`], and after [`STEPS`].
@@ -170,7 +170,11 @@ impl Forecast {
 }
 
 /// Starts a temporary instance of `plugin` from `saved`, and returns the first state that it saves.
-pub fn started_state<E: Environment>(runner: &mut Runner<E>, plugin: &Plugin, saved: &Saved) -> Option<Saved> {
+pub fn started_state<E: Environment>(
+    runner: &mut Runner<E>,
+    plugin: &Plugin,
+    saved: &Saved,
+) -> Option<Saved> {
     let world = runner.core().present();
     runner.with_reloaded(plugin, saved, world, |instance| {
         let mut forecast = Forecast::new(plugin);

@@ -43,7 +43,7 @@ pub(super) struct Comparison {
 
 /// The tasks that have crashed in the running instance. It still lists them.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
-pub(in crate::node) enum Crashed {
+pub enum Crashed {
     #[default]
     Nothing,
     OnlyHandlers,
@@ -90,7 +90,8 @@ pub(super) fn compare_copies<E: Environment>(
     let is_opaque = !outgoing.has_handover();
     let copy = can_act(runner, work).then(|| forecast::forecast_running(runner, saved, world));
     let lacks_copy = matches!(copy, Some(Err(NoCopy::Impossible)));
-    let unchecked = copy.as_ref().and_then(|copy| copy.as_ref().unwrap_or(&Forecast::of_work(&[], false)).unchecked());
+    let unchecked =
+        copy.as_ref().and_then(|copy| copy.as_ref().unwrap_or(&Forecast::of_work(&[], false)).unchecked());
     let copy = copy.and_then(Result::ok);
     // If no copy could run, assume that an open call belongs to work that would be lost.
     let is_unknown = copy.is_none() && runner.core().calls.has_calls();

@@ -71,7 +71,11 @@ pub fn recover<E: Environment>(
 
 /// Whether a copy of `previous` traps on the event too. To have the task that an event wakes, the copy must
 /// repeat the recorded events.
-fn crashes_too<E: Environment>(runner: &mut Runner<E>, previous: &Plugin, event: &Event<'_>) -> Result<bool, Trap> {
+fn crashes_too<E: Environment>(
+    runner: &mut Runner<E>,
+    previous: &Plugin,
+    event: &Event<'_>,
+) -> Result<bool, Trap> {
     let world = runner.core().present();
     let traps = |copy: &mut Instance<E>| copy.set_probation(true).is_ok() && event.deliver(copy).is_err();
     if event.wakeup().is_some() {
@@ -79,7 +83,9 @@ fn crashes_too<E: Environment>(runner: &mut Runner<E>, previous: &Plugin, event:
         return Ok(replica.is_some_and(|replica| runner.with_replica(replica, world, traps).0));
     }
     match saving::snapshot(runner) {
-        Ok(saved) => Ok(saved.and_then(|saved| runner.with_reloaded(previous, &saved, world, traps)) == Some(true)),
+        Ok(saved) => {
+            Ok(saved.and_then(|saved| runner.with_reloaded(previous, &saved, world, traps)) == Some(true))
+        }
         Err(stop) => stop.refusal().map(|_| false),
     }
 }
@@ -91,7 +97,8 @@ fn retry<E: Environment>(swap: &mut Swap, runner: &mut Runner<E>, trap: &Trap, e
     (probation.is_retrying, probation.old_crashes) = (true, probation.old_crashes + 1);
     let is_last = probation.old_crashes == probation::MAX_OLD_CRASHES;
     let suffix = if is_last { ", and no further exception rolls it back" } else { "" };
-    let text = format!("the previous version fails there too, so the new plugin stays{suffix}: {}", trap.reason);
+    let text =
+        format!("the previous version fails there too, so the new plugin stays{suffix}: {}", trap.reason);
     runner.log(Level::Warn, &text);
     probation::update_guest_flag(swap, runner);
     swap.queue.push_front(Input::Event(event));

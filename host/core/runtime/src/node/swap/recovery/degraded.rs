@@ -45,7 +45,8 @@ pub(super) fn begin<E: Environment>(
 /// Fails the requests that crashed. If the background work is broken, also stops talking to the peers, because
 /// the node's heartbeats would only prevent a failover.
 pub(super) fn limit_damage<E: Environment>(swap: &mut Swap, runner: &mut Runner<E>) -> Result<(), Trap> {
-    let is_broken = swap.recovery().background_crashes > 1 || has_stopped_loop(swap, runner)? && !needs_refresh(swap, runner);
+    let is_broken = swap.recovery().background_crashes > 1
+        || has_stopped_loop(swap, runner)? && !needs_refresh(swap, runner);
     for request in swap.recovery().deferred.drain(..).filter_map(|event| event.request()) {
         runner.core().interrupt_request(request, "the plugin crashed on this request");
     }
@@ -79,7 +80,9 @@ fn has_stopped_loop<E: Environment>(swap: &Swap, runner: &mut Runner<E>) -> Resu
 /// Otherwise each further crash would replay more events, and a crash after the recording is full would end
 /// the node.
 pub fn needs_refresh<E: Environment>(swap: &Swap, runner: &Runner<E>) -> bool {
-    let (Some(degradation), Some(recording), tasks) = (swap.degradation(), &runner.recording, swap.crashed_tasks()) else {
+    let (Some(degradation), Some(recording), tasks) =
+        (swap.degradation(), &runner.recording, swap.crashed_tasks())
+    else {
         return false;
     };
     // A guest without an SDK may keep its tasks in its state, so the next version must get their events.
@@ -103,18 +106,27 @@ pub fn attempt_refresh<E: Environment>(
         }
         obstacle => obstacle,
     };
-    if occasion < Occasion::EndOfHold && !matches!(obstacle, None | Some(Obstacle::Lost(_) | Obstacle::HalfUpdate)) {
+    if occasion < Occasion::EndOfHold
+        && !matches!(obstacle, None | Some(Obstacle::Lost(_) | Obstacle::HalfUpdate))
+    {
         return Ok(obstacle);
     }
     let progress = (runner.recording.as_ref().map_or(0, |it| it.size()), swap.crashed_tasks().len());
-    swap.recovery().degradation.iter_mut().for_each(|it| (it.size_at_refresh, it.tasks_at_refresh) = progress);
+    swap.recovery()
+        .degradation
+        .iter_mut()
+        .for_each(|it| (it.size_at_refresh, it.tasks_at_refresh) = progress);
     limit_damage(swap, runner)?;
     hold::end(swap, runner.core(), now_ns);
     Ok(None)
 }
 
 /// Hands over to a new instance of the same version, if that is safe. Silenced peers stay silenced.
-fn refresh<E: Environment>(swap: &mut Swap, runner: &mut Runner<E>, plan: &Plan) -> Result<Option<Obstacle>, Trap> {
+fn refresh<E: Environment>(
+    swap: &mut Swap,
+    runner: &mut Runner<E>,
+    plan: &Plan,
+) -> Result<Option<Obstacle>, Trap> {
     let (silenced, before) = (runner.core().gate.silenced().clone(), runner.core().outbox.mark());
     if let Err(stop) = hand_over(runner, &mut swap.disk, plan) {
         return Ok(stop.refusal()?.obstacle().map(|it| hold::note(swap, runner.core(), it.clone())));

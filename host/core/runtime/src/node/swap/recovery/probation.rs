@@ -15,7 +15,7 @@ const PROBATION_EVENTS: usize = 1000;
 pub(super) const MAX_OLD_CRASHES: usize = 8;
 
 /// Updates the guest and the recording after a change of version.
-pub(in crate::node::swap) fn apply_to_guest<E: Environment>(swap: &mut Swap, runner: &mut Runner<E>) {
+pub fn apply_to_guest<E: Environment>(swap: &mut Swap, runner: &mut Runner<E>) {
     swap.probation.take_if(|_| !runner.is_recording() || !runner.has_started);
     if swap.probation.is_none() {
         runner.release_recording();

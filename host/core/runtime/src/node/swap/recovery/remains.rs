@@ -17,7 +17,7 @@ pub(super) const WAIT_AFTER_CRASH_NS: u64 = 1_200_000_000;
 
 /// Like [`drain::survey::survey`], but also finds an update that a crash has cut. A forced swap lets the other
 /// work finish first.
-pub(in crate::node::swap) fn survey<E: Environment>(
+pub fn survey<E: Environment>(
     swap: &mut Swap,
     runner: &mut Runner<E>,
     now_ns: u64,
@@ -28,7 +28,8 @@ pub(in crate::node::swap) fn survey<E: Environment>(
     let is_certain = Risk::of(swap.crashed_tasks()) == Risk::HalfUpdate && !is_forced;
     // The test replays the recording, so it runs only if the handover could follow.
     let is_blocked = swap.pending.as_ref().is_some_and(|it| it.is_blocked);
-    let may_follow = occasion == Occasion::Deadline || survey.obstacle.as_ref().is_none_or(|it| is_blocked && it.may_follow_crash());
+    let may_follow = occasion == Occasion::Deadline
+        || survey.obstacle.as_ref().is_none_or(|it| is_blocked && it.may_follow_crash());
     if !swap.crashed_tasks().is_empty() && (is_certain || may_follow) {
         let requests = blocked_requests(swap, runner)?;
         if crashed::may_show_half_update(runner, swap.crashed_tasks(), &requests) {
@@ -49,8 +50,11 @@ fn blocked_requests<E: Environment>(swap: &Swap, runner: &mut Runner<E>) -> Resu
 /// that task, or may have been running in the event that crashed.
 pub fn fail_blocked<E: Environment>(swap: &mut Swap, runner: &mut Runner<E>) -> Result<(), Trap> {
     // Without `handover`, the host does not know which requests have handlers.
-    let blocked =
-        if runner.guest.has_handover() { blocked_requests(swap, runner)? } else { runner.core().requests.numbers().collect() };
+    let blocked = if runner.guest.has_handover() {
+        blocked_requests(swap, runner)?
+    } else {
+        runner.core().requests.numbers().collect()
+    };
     let (core, next_ns) = (runner.core(), &mut swap.recovery().abandon_at_ns);
     let at_ns = next_ns.take();
     for request in blocked {
@@ -64,7 +68,7 @@ pub fn fail_blocked<E: Environment>(swap: &mut Swap, runner: &mut Runner<E>) -> 
 
 /// Queues the events on which a replaced version has crashed. Its successor ignores any IDs that it does not
 /// know.
-pub(in crate::node::swap) fn pass_on<E: Environment>(swap: &mut Swap, runner: &mut Runner<E>, crashes: Recovery) {
+pub fn pass_on<E: Environment>(swap: &mut Swap, runner: &mut Runner<E>, crashes: Recovery) {
     let events = crashed::pass_on(runner, crashes.tasks).into_iter().chain(crashes.deferred);
     swap.deliver_first(events.map(Input::Event));
 }

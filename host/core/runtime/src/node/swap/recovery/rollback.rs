@@ -22,7 +22,8 @@ use crate::node::task_names::name_unfinished;
 /// The node serves nothing during a replay, so it does not begin one that would take longer than this.
 const MAX_REPLAY_NS: u64 = 1_000_000_000;
 
-const UNFINISHED: &str = "the task that crashed may hold unsent data, or have made a call that the old version would repeat";
+const UNFINISHED: &str =
+    "the task that crashed may hold unsent data, or have made a call that the old version would repeat";
 
 pub(super) fn is_replay_short<E: Environment>(runner: &Runner<E>) -> bool {
     runner.recording.as_ref().is_some_and(|recording| recording.work_ns < MAX_REPLAY_NS)
@@ -48,7 +49,9 @@ pub fn attempt<E: Environment>(
     }
     let survey = remains::survey(swap, runner, now_ns, occasion)?;
     let refusal = match survey.obstacle {
-        Some(obstacle) if occasion != Occasion::Deadline && !matches!(obstacle, Obstacle::HalfUpdate) => return Ok(Some(obstacle)),
+        Some(obstacle) if occasion != Occasion::Deadline && !matches!(obstacle, Obstacle::HalfUpdate) => {
+            return Ok(Some(obstacle));
+        }
         Some(obstacle) => Refusal::Busy(obstacle),
         None => match perform(swap, runner, now_ns, Source::State, survey)? {
             Some(refusal) => refusal,
@@ -57,15 +60,20 @@ pub fn attempt<E: Environment>(
     };
     let (reason, retries) = match refusal {
         Refusal::Busy(half @ Obstacle::HalfUpdate) => (format!("it {half}"), false),
-        Refusal::Busy(obstacle) if occasion != Occasion::Deadline => return Ok(Some(hold::note(swap, runner.core(), obstacle))),
+        Refusal::Busy(obstacle) if occasion != Occasion::Deadline => {
+            return Ok(Some(hold::note(swap, runner.core(), obstacle)));
+        }
         Refusal::Busy(Obstacle::Busy) if !swap.crashed_tasks().is_empty() => {
             ("it declines to save while its work waits".to_owned(), true)
         }
-        Refusal::Busy(obstacle) => {
-            (format!("it {}", obstacle.explain(name_unfinished(&saving::list_work(runner)?).as_deref())), true)
-        }
+        Refusal::Busy(obstacle) => (
+            format!("it {}", obstacle.explain(name_unfinished(&saving::list_work(runner)?).as_deref())),
+            true,
+        ),
         // The system may let a later attempt succeed, so the state must not be discarded.
-        Refusal::CannotCheck(_) => return degraded::begin(swap, runner, now_ns, &refusal.to_string(), true).map(|()| None),
+        Refusal::CannotCheck(_) => {
+            return degraded::begin(swap, runner, now_ns, &refusal.to_string(), true).map(|()| None);
+        }
         Refusal::CannotRead(reason) | Refusal::CannotSave(reason) => (reason, false),
         refusal => (format!("the swap back to the previous version failed: {refusal}"), false),
     };
@@ -79,9 +87,15 @@ pub(super) fn without_instance<E: Environment>(
     now_ns: u64,
     reason: &str,
 ) -> Result<(), Trap> {
-    let is_untouched = baseline(swap, runner).is_some() && runner.recording.as_ref().is_some_and(|it| it.inputs == 0);
-    let has_resumed = is_untouched && perform(swap, runner, now_ns, Source::Original, Survey::default())?.is_none();
-    if has_resumed || discard_state(swap, runner, now_ns, reason)? { Ok(()) } else { Err(swap.recovery().failure(reason)) }
+    let is_untouched =
+        baseline(swap, runner).is_some() && runner.recording.as_ref().is_some_and(|it| it.inputs == 0);
+    let has_resumed =
+        is_untouched && perform(swap, runner, now_ns, Source::Original, Survey::default())?.is_none();
+    if has_resumed || discard_state(swap, runner, now_ns, reason)? {
+        Ok(())
+    } else {
+        Err(swap.recovery().failure(reason))
+    }
 }
 
 fn give_up<E: Environment>(
@@ -98,9 +112,15 @@ fn give_up<E: Environment>(
 }
 
 /// Starts the previous version without the state, if the operator has allowed that. Returns whether it runs.
-fn discard_state<E: Environment>(swap: &mut Swap, runner: &mut Runner<E>, now_ns: u64, reason: &str) -> Result<bool, Trap> {
+fn discard_state<E: Environment>(
+    swap: &mut Swap,
+    runner: &mut Runner<E>,
+    now_ns: u64,
+    reason: &str,
+) -> Result<bool, Trap> {
     let is_allowed = swap.probation.as_ref().is_some_and(|it| it.otherwise == Otherwise::StartCold);
-    let has_started = is_allowed && perform(swap, runner, now_ns, Source::Fresh, Survey::default())?.is_none();
+    let has_started =
+        is_allowed && perform(swap, runner, now_ns, Source::Fresh, Survey::default())?.is_none();
     if has_started {
         runner.log(Level::Warn, &format!("discarding the plugin's state: {reason}"));
     }
@@ -108,7 +128,10 @@ fn discard_state<E: Environment>(swap: &mut Swap, runner: &mut Runner<E>, now_ns
 }
 
 fn baseline<E: Environment>(swap: &Swap, runner: &mut Runner<E>) -> Option<[u8; 32]> {
-    swap.probation.as_ref()?.baseline.filter(|_| runner.guest.host().tape.as_ref().is_some_and(|it| !it.has_written))
+    swap.probation
+        .as_ref()?
+        .baseline
+        .filter(|_| runner.guest.host().tape.as_ref().is_some_and(|it| !it.has_written))
 }
 
 /// Hands over to the previous version, or returns the refusal. That version then gets the events that crashed,
@@ -120,7 +143,8 @@ fn perform<E: Environment>(
     source: Source,
     survey: Survey,
 ) -> Result<Option<Refusal>, Trap> {
-    let (failed, previous) = (runner.plugin.clone(), swap.fallbacks().last().expect("it is on probation").clone());
+    let (failed, previous) =
+        (runner.plugin.clone(), swap.fallbacks().last().expect("it is on probation").clone());
     let baseline = baseline(swap, runner).filter(|_| source == Source::State);
     let plan = Plan { source, purpose: Purpose::Rollback, survey, baseline, ..swap.plan(&previous) };
     let installation = match hand_over(runner, &mut swap.disk, &plan) {

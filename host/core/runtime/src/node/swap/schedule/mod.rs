@@ -16,10 +16,10 @@ use rand_chacha::ChaCha8Rng;
 const MS: u64 = 1_000_000;
 
 /// How long a swap waits before it reports an outcome. This is less than a client's timeout of 5 s.
-pub(in crate::node::swap) const MAX_WAIT_NS: u64 = 4000 * MS;
+pub const MAX_WAIT_NS: u64 = 4000 * MS;
 
 /// How long requests are queued in one hold. It exceeds the second after which a reply counts as lost.
-pub(in crate::node::swap) const HOLD_NS: u64 = 1200 * MS;
+pub const HOLD_NS: u64 = 1200 * MS;
 
 /// The longest time that a peer's request is queued. Peers usually time out after a second.
 const MAX_WINDOW_NS: u64 = 700 * MS;
@@ -34,7 +34,7 @@ const MAX_GAP_NS: u64 = 60_000 * MS;
 
 /// Why an attempt is due. The variants are ordered: the end of a hold is also the end of a window, and so on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(in crate::node::swap) enum Occasion {
+pub enum Occasion {
     Event,
     EndOfWindow,
     EndOfHold,
@@ -43,7 +43,7 @@ pub(in crate::node::swap) enum Occasion {
 
 /// Whether the peers that some work depends on reply to calls.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::node::swap) enum Peers {
+pub enum Peers {
     Reachable,
     /// At least one of the peers does not reply.
     Unreachable,
@@ -51,14 +51,14 @@ pub(in crate::node::swap) enum Peers {
 
 /// When attempts are due during a gap.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::node::swap) enum Polling {
+pub enum Polling {
     AtIntervals,
     /// Attempt after each event as well as at intervals, because the obstacle is cheap to check.
     AfterEachEvent,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::node::swap) enum HoldKind {
+pub enum HoldKind {
     Ordinary,
     Turn,
     /// A single longer hold for slow handlers. Under load, ordinary holds would never let all of them finish.
@@ -67,7 +67,7 @@ pub(in crate::node::swap) enum HoldKind {
 
 /// The schedule of one pending swap or rollback. It starts with a hold, and then alternates between gaps
 /// and holds.
-pub(in crate::node::swap) struct HoldSchedule {
+pub struct HoldSchedule {
     began_ns: u64,
     /// When the wait must report an outcome. `None` once the attempt at that time has begun.
     deadline_ns: Option<u64>,

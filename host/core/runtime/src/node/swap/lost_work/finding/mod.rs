@@ -48,7 +48,7 @@ impl Backoff {
 }
 
 #[derive(Clone, Serialize, Deserialize)]
-pub(in crate::node) enum LostWork {
+pub enum LostWork {
     /// Only the running copy sends this message or makes this disk write.
     Message { dest: String, body: String },
     /// Only the running copy changes the state at this path.
@@ -65,7 +65,7 @@ pub(in crate::node) enum LostWork {
 ///
 /// In its methods, `peers` refers to the destination of the missing message; see [`LostWork::peers`].
 #[derive(Clone, Serialize, Deserialize)]
-pub(in crate::node::swap) struct Finding {
+pub struct Finding {
     pub work: LostWork,
     /// The tasks that may hold the work, for the log.
     pub names: Option<String>,
@@ -99,7 +99,7 @@ enum Retries {
 
 /// Whether queueing new requests can help the blocking work to finish.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(in crate::node::swap) enum Prospect {
+pub enum Prospect {
     MayEnd,
     Futile,
 }

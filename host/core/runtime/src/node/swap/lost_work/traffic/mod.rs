@@ -17,11 +17,11 @@ use crate::guest::Change;
 use crate::node::swap::diff::Json;
 
 /// The destination that stands for disk writes.
-pub(in crate::node::swap) const DISK: &str = "the disk";
+pub const DISK: &str = "the disk";
 
 /// What a copy has sent and written.
 #[derive(Default, Serialize, Deserialize)]
-pub(in crate::node::swap) struct Traffic {
+pub struct Traffic {
     /// For each body and destination, a bit set of the steps in which it was sent. Each `msg_id` is replaced
     /// by 0, so that equal calls match.
     messages: BTreeMap<String, BTreeMap<String, u64>>,
