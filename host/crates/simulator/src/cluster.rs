@@ -47,8 +47,8 @@ pub enum Output<'a> {
 /// A problem with a swap that the node survived.
 #[derive(Debug)]
 pub enum SwapIncident {
-    /// The swap was done, but the host cannot confirm that all of the state arrived.
-    Unverified(String),
+    /// The swap has accepted these losses, because it was forced or has replaced a version that crashed.
+    Forced(String),
     /// The new version crashed, and the previous one took over again.
     RolledBack(Death),
     /// The new version crashed, and keeps serving because there is no safe way back.

@@ -310,7 +310,7 @@ impl<'p> SimulatedCluster<'p> {
                 SwapEvent::Swapped { text, warning, .. } => {
                     (slot.runs_successor, slot.swap) =
                         (!slot.is_returning, Some(Ok(direction.to_owned() + &text)));
-                    self.swap_incidents.extend(warning.map(|text| (node, SwapIncident::Unverified(text))));
+                    self.swap_incidents.extend(warning.map(|text| (node, SwapIncident::Forced(text))));
                     let reset = slot.reset.take().and_then(Reset::into_report);
                     self.swap_incidents.extend(reset.map(|text| (node, SwapIncident::Reset(text))));
                 }

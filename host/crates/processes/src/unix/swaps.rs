@@ -78,7 +78,7 @@ impl Swaps {
                 node.runs_successor = !node.is_returning;
                 // A swap can replace a version that has crashed, before it has rolled back.
                 self.end(index);
-                self.incidents.extend(warning.map(|text| (index, SwapIncident::Unverified(text))));
+                self.incidents.extend(warning.map(|text| (index, SwapIncident::Forced(text))));
                 return Some(Ok(direction.to_owned() + &text));
             }
             SwapReport::Refused(reason) => return Some(Err(direction.to_owned() + &reason)),

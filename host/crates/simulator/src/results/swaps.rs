@@ -47,6 +47,6 @@ pub(super) fn unverified(run: &Run) -> Option<Finding> {
     let (SwapWarning { node, time_ns, text: warning }, others) = run.observed.swap_warnings.split_first()?;
     let time_ns = time_ns.saturating_sub(run.load_began_ns);
     let count = if others.is_empty() { String::new() } else { format!(" ({} swaps)", others.len() + 1) };
-    let text = format!("{node} was swapped at {}, but {warning}{count}", seconds(time_ns));
+    let text = format!("{node} was swapped at {}: {warning}{count}", seconds(time_ns));
     Some(Finding::of_nodes(Anomaly::NothingJudged, vec![involved(node, time_ns as i64)], text))
 }

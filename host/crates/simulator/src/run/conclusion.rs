@@ -71,8 +71,7 @@ impl Loop<'_> {
             .collect();
         let mut swap_incidents = nodes.cluster.take_swap_incidents();
         // A swap that completed during the follow-up is not recorded, so neither is its warning.
-        swap_incidents
-            .retain(|(_, incident)| !has_follow_up || !matches!(incident, SwapIncident::Unverified(_)));
+        swap_incidents.retain(|(_, incident)| !has_follow_up || !matches!(incident, SwapIncident::Forced(_)));
         incidents.note_swap_incidents(swap_incidents, nodes.names, &mut world);
         let (mut decisions, idle) = world.decisions.finish();
         let notes = notes::of_decisions(test, &decisions, world.load_began_ns, &world.journal);

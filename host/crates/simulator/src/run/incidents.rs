@@ -42,7 +42,7 @@ impl Incidents {
     ) {
         for (node, incident) in incidents {
             let (mut death, sequel) = match incident {
-                SwapIncident::Unverified(text) => {
+                SwapIncident::Forced(text) => {
                     world.observed.swap_warnings.push(SwapWarning {
                         node: names[node].clone(),
                         time_ns: world.now_ns,

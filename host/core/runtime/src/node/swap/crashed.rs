@@ -139,7 +139,7 @@ fn causes<E: Environment>(runner: &mut Runner<E>) -> Option<Causes<'_>> {
     Some(Causes::new(&runner.plugin, runner.recording.as_ref()?, imports))
 }
 
-/// Makes sure that nothing wakes the task that waits for `event`, and fails its request.
+/// Makes sure that nothing wakes the task that waits for `event`.
 pub fn stop_task<E: Environment>(
     runner: &mut Runner<E>,
     event: Event<'static>,
@@ -192,9 +192,6 @@ pub fn stop_task<E: Environment>(
         _ if blocks_loop => Risk::LostWork,
         _ => Risk::None,
     };
-    if let Some(request) = request {
-        runner.core().abandon_request(request);
-    }
     Some(CrashedTask { event, timers, calls, outcomes: Vec::new(), request, is_of_client, risk, has_changed })
 }
 

@@ -112,8 +112,8 @@ pub struct Probation {
     pub began_ns: u64,
     /// The number of crashes of the running version that the previous one has too.
     pub old_crashes: usize,
-    /// Whether the guest is getting the event of such a crash again, as if it were not on probation.
-    pub is_retrying: bool,
+    /// The reason for such a crash, while the guest gets its event again as if it were not on probation.
+    pub retried: Option<String>,
 }
 
 /// The crashes of the running version, and the work that they have interrupted.
@@ -294,14 +294,8 @@ impl Swap {
         otherwise: Otherwise,
         baseline: Option<[u8; 32]>,
     ) {
-        let probation = Probation {
-            fallbacks,
-            baseline,
-            otherwise,
-            began_ns: now_ns,
-            old_crashes: 0,
-            is_retrying: false,
-        };
+        let probation =
+            Probation { fallbacks, baseline, otherwise, began_ns: now_ns, old_crashes: 0, retried: None };
         self.probation = Some(probation).filter(|it| !it.fallbacks.is_empty());
     }
 

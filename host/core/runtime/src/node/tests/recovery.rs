@@ -53,8 +53,8 @@ impl Cluster {
 }
 
 #[test]
-fn a_handler_without_effects_that_crashes_after_waiting_is_repeated_by_the_old_version() {
-    for through in ["sleep", "read", "sync"] {
+fn a_handler_that_crashes_after_waiting_is_finished_by_a_version_that_replays_alike() {
+    for through in ["sleep", "read", "sync", "write_and_sync"] {
         let mut cluster = counting(&[("crash", "transfer")]);
         cluster.expect_swap('B');
         cluster.request_at(cluster.now_ms, 0, json!({"type": "add"}));
@@ -62,15 +62,6 @@ fn a_handler_without_effects_that_crashes_after_waiting_is_repeated_by_the_old_v
         cluster.expect_version('A', false);
         assert_eq!(cluster.read(), [2, 1], "{through}");
     }
-}
-
-#[test]
-fn a_handler_that_has_written_is_finished_by_a_version_that_replays_alike() {
-    let mut cluster = counting(&[("crash", "transfer")]);
-    cluster.expect_swap('B');
-    assert_eq!(cluster.ask(json!({"type": "transfer", "through": "write_and_sync"}))["code"], 13);
-    cluster.expect_version('A', false);
-    assert_eq!(cluster.read(), [1, 1]);
 }
 
 #[test]
@@ -82,7 +73,8 @@ fn a_handler_that_has_written_is_abandoned_only_with_the_override() {
     assert_eq!(cluster.ask(json!({"type": "add"}))["type"], "ok");
     cluster.expect_refusal('C', "may show only half of it");
     cluster.expect_forced('C');
-    assert_eq!(cluster.read(), [2, 0]);
+    let state = cluster.ask(json!({"type": "read"}));
+    assert!(state["count"] == 2 && state["sum"] != 0, "force accepts the half update: {state}");
     assert_eq!(cluster.deposits.values().sum::<u64>(), 2);
 }
 
@@ -205,22 +197,17 @@ fn an_override_accepts_only_the_loss_that_was_named_and_one_refusal_names_all() 
 
 #[test]
 fn a_rollback_after_much_work_replays_only_the_last_events() {
-    for through in ["sleep", "read", "sync"] {
-        let mut cluster = counting(&[("crash", "transfer")]);
-        cluster.expect_swap('B');
-        cluster.nodes[0].environment().ns_per_reading = 2_000_000;
-        for at_ms in 0..500 {
-            cluster.request_at(cluster.now_ms + at_ms, 0, json!({"type": "add"}));
-        }
-        let transfer =
-            cluster.request_at(cluster.now_ms + 490, 0, json!({"type": "transfer", "through": through}));
-        cluster.run_until(cluster.now_ms + 489);
-        assert!(cluster.nodes[0].events_to_replay() < 20, "{}", cluster.nodes[0].events_to_replay());
-        cluster.run_until(cluster.now_ms + 1000);
-        assert_eq!(cluster.replies[&transfer].1["type"], "ok");
-        cluster.expect_version('A', false);
-        assert_eq!((cluster.read(), cluster.deposits.values().sum::<u64>()), ([501, 1], 501), "{through}");
+    let mut cluster = counting(&[("crash", "add")]);
+    cluster.expect_swap('B');
+    cluster.nodes[0].environment().ns_per_reading = 2_000_000;
+    for at_ms in 0..500 {
+        cluster.request_at(cluster.now_ms + at_ms, 0, json!({"type": "read"}));
     }
+    cluster.run_until(cluster.now_ms + 510);
+    assert!(cluster.nodes[0].events_to_replay() < 20, "{}", cluster.nodes[0].events_to_replay());
+    assert_eq!(cluster.ask(json!({"type": "add"}))["type"], "ok");
+    cluster.expect_version('A', false);
+    assert_eq!((cluster.read(), cluster.deposits.values().sum::<u64>()), ([2, 0], 2));
 }
 
 #[test]

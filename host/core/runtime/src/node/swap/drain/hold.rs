@@ -201,6 +201,9 @@ pub fn end<E: Environment>(swap: &mut Swap, core: &mut Core<E>, now_ns: u64) {
         core.gate.send_to_silenced(false);
     }
     swap.release_held();
+    if swap.wait.is_none() {
+        core.remove_barrier();
+    }
 }
 
 /// Queues a request during a hold, and drops a message from a silenced peer. Returns false if the message

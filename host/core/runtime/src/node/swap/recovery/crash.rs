@@ -20,17 +20,26 @@ pub fn recover<E: Environment>(
 ) -> Result<(), Trap> {
     let undone = runner.undo_event(mark);
     let (Some(probation), Ok(())) = (&mut swap.probation, undone) else { return Err(trap) };
-    let is_old = std::mem::take(&mut probation.is_retrying);
+    let was_retried = probation.retried.take().is_some();
     runner.begin_pause();
     let rebuilt = runner.replay();
     // If the previous version fails too, a rollback would undo an edit and repair nothing. Reaching a limit
     // again would be just as slow, so such a crash is not tested.
-    let may_be_old = !is_old && swap.recovery.is_none() && rebuilt.is_ok() && trap.cause.is_none();
-    if let Some(previous) = swap.fallbacks().last().filter(|_| may_be_old && event.is_input())
-        && crashes_too(runner, previous, &event)?
-    {
-        retry(swap, runner, &trap, event);
+    let mut is_old = swap.recovery.is_none() && rebuilt.is_ok() && trap.cause.is_none() && event.is_input();
+    // The first crash tests the previous version, and the crash of the retry tests the earlier ones.
+    let (earlier, previous) = probation.fallbacks.split_at(probation.fallbacks.len() - 1);
+    for version in if was_retried { earlier } else { previous } {
+        is_old = is_old && crashes_too(runner, version, &event)?;
+    }
+    if is_old && !was_retried {
+        // A guest that does not know of its probation survives an exception, if its SDK can.
+        probation.retried = Some(trap.reason);
+        probation::update_guest_flag(swap, runner);
+        swap.queue.push_front(Input::Event(event));
         return Ok(());
+    }
+    if was_retried && rebuilt.is_ok() {
+        probation::update_guest_flag(swap, runner);
     }
     if let Some(count) = swap.degradation().and(swap.recovery.as_ref()).map(|it| it.crashes + 1)
         && count.is_power_of_two()
@@ -57,7 +66,6 @@ pub fn recover<E: Environment>(
         recovery.deferred.extend(Some(event).filter(Event::is_input));
     }
     if is_old {
-        probation::update_guest_flag(swap, runner);
         return degraded::begin(swap, runner, now_ns, "the previous version crashes there too", false);
     }
     if swap.degradation().is_some() {
@@ -88,18 +96,4 @@ fn crashes_too<E: Environment>(
         }
         Err(stop) => stop.refusal().map(|_| false),
     }
-}
-
-/// Queues the event again, for a guest that does not know that it is on probation. It survives an exception
-/// then, if its SDK can. If it traps again, the node is degraded.
-fn retry<E: Environment>(swap: &mut Swap, runner: &mut Runner<E>, trap: &Trap, event: Event<'static>) {
-    let Some(probation) = &mut swap.probation else { return };
-    (probation.is_retrying, probation.old_crashes) = (true, probation.old_crashes + 1);
-    let is_last = probation.old_crashes == probation::MAX_OLD_CRASHES;
-    let suffix = if is_last { ", and no further exception rolls it back" } else { "" };
-    let text =
-        format!("the previous version fails there too, so the new plugin stays{suffix}: {}", trap.reason);
-    runner.log(Level::Warn, &text);
-    probation::update_guest_flag(swap, runner);
-    swap.queue.push_front(Input::Event(event));
 }

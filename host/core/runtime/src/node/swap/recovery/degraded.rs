@@ -47,6 +47,7 @@ pub(super) fn begin<E: Environment>(
 pub(super) fn limit_damage<E: Environment>(swap: &mut Swap, runner: &mut Runner<E>) -> Result<(), Trap> {
     let is_broken = swap.recovery().background_crashes > 1
         || has_stopped_loop(swap, runner)? && !needs_refresh(swap, runner);
+    remains::fail_crashed(swap, runner);
     for request in swap.recovery().deferred.drain(..).filter_map(|event| event.request()) {
         runner.core().interrupt_request(request, "the plugin crashed on this request");
     }

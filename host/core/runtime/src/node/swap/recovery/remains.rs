@@ -46,6 +46,14 @@ fn blocked_requests<E: Environment>(swap: &Swap, runner: &mut Runner<E>) -> Resu
     Ok(requests.filter(|it| runner.core().is_unanswered(*it) && !has_crashed(*it)).collect())
 }
 
+/// Fails the requests of the crashed tasks, once no replay can finish those tasks in time.
+pub(super) fn fail_crashed<E: Environment>(swap: &Swap, runner: &mut Runner<E>) {
+    swap.crashed_tasks()
+        .iter()
+        .filter_map(|task| task.request)
+        .for_each(|it| runner.core().abandon_request(it));
+}
+
 /// Fails the requests whose handlers are still open some time after a task crashed. They may be waiting for
 /// that task, or may have been running in the event that crashed.
 pub fn fail_blocked<E: Environment>(swap: &mut Swap, runner: &mut Runner<E>) -> Result<(), Trap> {

@@ -44,6 +44,7 @@ pub fn attempt<E: Environment>(
     if may_replay && perform(swap, runner, now_ns, Source::Replay, Survey::default())?.is_none() {
         return Ok(None);
     }
+    remains::fail_crashed(swap, runner);
     if Risk::of(swap.crashed_tasks()) == Risk::LostWork {
         return give_up(swap, runner, now_ns, UNFINISHED, false);
     }
