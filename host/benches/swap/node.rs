@@ -121,7 +121,7 @@ impl Node {
             longest = longest.max(now - last_reply);
             last_reply = now;
             let is_active = match outcome_time {
-                // Without a list of processes, allow the audit twice the time of the rehearsal and the pause.
+                // Without a list of processes, allow a copy twice the time of the rehearsal and the pause.
                 Some(time) => has_forked_copy().unwrap_or(now < began + 3 * time),
                 None => {
                     let log = log(self);

@@ -215,35 +215,6 @@ def record_rejection() -> None:
     save_tree(Path("rejected"), "rejected")
 
 
-def fail_audit() -> bool:
-    """Tries to send a note during the rehearsal of a swap, so that only the audit can find its loss."""
-    shutil.rmtree("audited", ignore_errors=True)
-    shutil.copy("plugins/keeper-A.wasm", "live.wasm")
-    command = [HOST, "--plugin", "live.wasm", "--data", "audited", "--event-timeout", "1m"]
-    pipe = subprocess.PIPE
-    with subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=pipe, text=True) as node:
-        call(node, 0, INIT)
-        call(node, 1, {"type": "put", "place": "disk", "key": "k", "value": 7})
-        call(node, 2, {"type": "grow", "count": 200_000})
-        shutil.copy("plugins/keeper-B.wasm", "live.wasm")
-        node.send_signal(signal.SIGHUP)
-        while not any(file.read_text() for file in Path(f"/proc/{node.pid}/task").glob("*/children")):
-            time.sleep(0.001)
-        is_early = call(node, 3, {"type": "note", "value": 77})["value"] == "A"
-        has_failed = is_early and "failed its audit" in next(
-            line for line in node.stderr if "its audit" in line or "hot swap failed" in line
-        )
-        node.communicate()
-    return has_failed
-
-
-def record_audit() -> None:
-    """Records a data directory with a declared disk format, and the state that a failed audit has kept."""
-    if not any(fail_audit() for _ in range(20)):
-        sys.exit("no swap has failed its audit: enlarge the state in fail_audit")
-    save_tree(Path("audited"), "audited")
-
-
 def record_buckets() -> None:
     """Archives the directory of a NATS server on which a node has used each service, and the node's data."""
     with socket.create_server(("127.0.0.1", 0)) as probe:
@@ -383,7 +354,6 @@ if __name__ == "__main__":
         record_store()
         record_runs()
         record_rejection()
-        record_audit()
         record_buckets()
         record_sources()
         record_projects()

@@ -65,7 +65,7 @@ fn stays_within_the_bound(memory_mib: u64, keys: u64, bytes: u64, rounds: u64) {
     fs::write(&file, unstable::version('I')).unwrap();
     node.signal(Signal::HUP);
     // A copy's resident memory includes the pages that it shares with the node.
-    let rows = ["a node", "its disk", "its rehearsal or audit"];
+    let rows = ["a node", "its disk", "its rehearsal"];
     let (began, copy_limit) = (Instant::now(), rows.iter().map(|row| bound(row, &variables)).sum());
     while !node.logged().contains("swapped the plugin") || !node.children().is_empty() {
         assert!(began.elapsed() < PATIENCE, "{}", node.logged());

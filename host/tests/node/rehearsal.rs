@@ -1,10 +1,11 @@
-//! The rehearsal, the short pause and the audit of a real node. The simulator has none of them. The versions
-//! are those of the plugin `ledger`, whose source explains the letters.
+//! The rehearsal of a real node, and the copies in which it checks a swap. The versions are those of the plugin
+//! `ledger`, whose source explains the letters.
 
+mod forks;
 mod generated;
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Instant;
 
 use glomers_test_support::process::{PATIENCE, Process, eventually};
@@ -17,8 +18,6 @@ use super::conversation::host;
 
 const SWAPPED: &str = "swapped the plugin";
 const REFUSED: &str = "hot swap failed";
-const PASSED_AUDIT: &str = "has passed its audit";
-const FAILED_AUDIT: &str = "has failed its audit";
 
 /// So many records give a state of about 1 MB.
 pub const LARGE: u64 = 35_000;
@@ -93,17 +92,6 @@ impl Ledger {
             .filter_map(|it| fs::read_to_string(it.ok()?.path().join("cmdline")).ok());
         commands.filter(|command| command.contains(directory)).count()
     }
-
-    /// The state that the log says the node has kept.
-    fn kept_state(&mut self) -> Value {
-        self.process.expect_logged(FAILED_AUDIT);
-        self.read();
-        let log = self.process.logged();
-        let file =
-            PathBuf::from(log.split_once("before the swap is in ").expect(&log).1.lines().next().unwrap());
-        assert_eq!(file.parent(), Some(&*self.directory.path().join("data/n1")));
-        serde_json::from_slice(&fs::read(file).unwrap()).unwrap()
-    }
 }
 
 fn install(directory: &Path, letter: char) {
@@ -114,6 +102,7 @@ fn install(directory: &Path, letter: char) {
 fn spawn(directory: &Path, event_timeout: &str) -> Process {
     let mut host = host();
     host.arg("--plugin").arg(directory.join("ledger.wasm")).arg("--data").arg(directory.join("data"));
+    forks::prepare(&mut host, directory);
     Process::start(host.args(["--log-level=debug", "--request-timeout=0s", "--event-timeout", event_timeout]))
 }
 
@@ -143,9 +132,9 @@ fn swap_with_late(request: &str, letter: char) -> Ledger {
 }
 
 #[test]
-fn a_large_state_swaps_with_its_latest_data_and_passes_the_audit() {
+fn a_large_state_swaps_with_its_latest_data() {
     let mut ledger = swap_with_late("add", 'B');
-    ledger.process.expect_logged(PASSED_AUDIT);
+    ledger.process.expect_logged(SWAPPED);
     let state = ledger.read();
     assert_eq!(json!([state["version"], state["entries"]]), json!(["B", [0, 77]]));
     assert!(!ledger.process.logged().contains("n1 WARN"), "{}", ledger.process.logged());
@@ -180,28 +169,25 @@ fn a_removed_field_that_gains_data_late_refuses_the_swap() {
 }
 
 #[test]
-fn the_audit_names_a_late_local_counter() {
+fn a_late_local_counter_delays_the_swap_until_it_is_in_the_state() {
     let mut ledger = swap_with_late("count", 'B');
-    assert_eq!(ledger.kept_state()["entries"], json!([0]));
     ledger.process.expect_logged("has yet to change `total`");
-}
-
-#[test]
-fn the_audit_names_a_late_kind_of_record_that_the_new_version_drops_or_cannot_read() {
-    for (letter, loss) in [('N', "would lose state: `notes"), ('U', "cannot start from this node's disk")] {
-        let mut ledger = swap_with_late("note", letter);
-        assert_eq!(ledger.kept_state()["notes"], json!([77]));
-        ledger.process.expect_logged(loss);
-    }
-}
-
-#[test]
-fn a_node_that_stops_during_its_audit_says_so() {
-    let mut ledger = swap_with_late("note", 'W');
+    assert_eq!(ledger.ask(json!({"type": "flush"}))["version"], "A");
     ledger.process.expect_logged(SWAPPED);
-    ledger.process.signal(Signal::TERM);
-    ledger.process.expect_logged("stops before the audit of its last swap has ended");
-    eventually("the node and its copy to end", || ledger.processes() == 0);
+    assert_eq!(ledger.read()["total"], 77);
+}
+
+#[test]
+fn a_late_kind_of_record_refuses_only_a_version_that_drops_it_or_cannot_read_it() {
+    for (letter, outcome, version) in [
+        ('N', "would lose state: `notes", "A"),
+        ('U', "cannot start from this node's disk", "A"),
+        ('B', SWAPPED, "B"),
+    ] {
+        let mut ledger = swap_with_late("note", letter);
+        ledger.process.expect_logged(outcome);
+        assert_eq!(ledger.read()["version"], version);
+    }
 }
 
 #[test]
@@ -211,7 +197,7 @@ fn a_node_serves_during_an_endless_rehearsal_and_a_newer_file_replaces_it() {
     await_copy(&ledger.process, REFUSED).unwrap();
     assert_eq!(ledger.ask(json!({"type": "add", "value": 1}))["version"], "A");
     ledger.swap('B');
-    ledger.process.expect_logged(PASSED_AUDIT);
+    ledger.process.expect_logged(SWAPPED);
     assert_eq!(ledger.read()["entries"], json!([0, 1]));
     eventually("the first rehearsal to end", || ledger.processes() == 1);
 }
@@ -255,11 +241,11 @@ fn a_node_whose_rehearsal_is_killed_checks_the_swap_itself() {
 }
 
 #[test]
-fn a_crash_after_a_short_pause_rolls_back_with_or_without_a_standby() {
+fn a_crash_after_a_rehearsed_swap_rolls_back_with_or_without_a_standby() {
     for has_standby in [false, true] {
         let mut ledger = Ledger::large();
         ledger.swap('C');
-        ledger.process.expect_logged(PASSED_AUDIT);
+        ledger.process.expect_logged(SWAPPED);
         ledger.ask(json!({"type": "order", "value": 1}));
         let began = Instant::now();
         while has_standby && !ledger.process.logged().contains("started a standby") {

@@ -1,4 +1,5 @@
-//! Seeded swaps of a large state under load, with refusals, second saves, and kills in every phase.
+//! Seeded swaps of a large state under load, with refusals, second saves, failed forks, and kills of the node and of its
+//! copies in every phase.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -8,7 +9,8 @@ use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
 
-use super::{FAILED_AUDIT, LARGE, Ledger, PASSED_AUDIT, REFUSED, SWAPPED};
+use super::forks::{FAULTS, PER_SWAP, UNCHECKED};
+use super::{LARGE, Ledger, REFUSED, SWAPPED};
 
 /// A client that keeps a few writes open. The value of each is its request's ID.
 struct Load {
@@ -57,18 +59,20 @@ enum Event {
     None,
     Refusal,
     SecondSave,
+    /// One fork fails, or its copy is killed.
+    BadFork,
     KillInRehearsal,
     /// The node is killed after a random share of the time that the last swap took, which covers the pause.
     KillAtRandom,
-    KillInAudit,
+    KillAfterSwap,
 }
 
 fn swaps_lose_nothing(seed: u64, swaps: usize) {
-    use Event::{KillAtRandom, KillInAudit, KillInRehearsal, Refusal, SecondSave};
+    use Event::{BadFork, KillAfterSwap, KillAtRandom, KillInRehearsal, Refusal, SecondSave};
     let mut random = ChaCha8Rng::seed_from_u64(seed);
     let mut load = Load { ledger: Ledger::large(), open: BTreeSet::new(), acknowledged: BTreeSet::new() };
-    let (mut seen, mut audits, mut swap_time) = (BTreeMap::<_, usize>::new(), 0, Duration::ZERO);
-    let events = [Event::None, Refusal, SecondSave, KillInRehearsal, KillAtRandom, KillInAudit];
+    let (mut seen, mut swap_time) = (BTreeMap::<_, usize>::new(), Duration::ZERO);
+    let events = [Event::None, Refusal, SecondSave, BadFork, KillInRehearsal, KillAtRandom, KillAfterSwap];
     for round in 0..swaps {
         let event = events[if round < events.len() { round } else { random.random_range(0..events.len()) }];
         let (letter, start, began) =
@@ -79,6 +83,9 @@ fn swaps_lose_nothing(seed: u64, swaps: usize) {
             load.ledger.swap('L');
             load.until(is_rehearsing);
         }
+        if event == BadFork {
+            load.ledger.disturb(FAULTS[random.random_range(0..2)], random.random_range(1..=PER_SWAP));
+        }
         load.ledger.swap(if event == Refusal { 'D' } else { letter });
         match event {
             Event::None | SecondSave => {
@@ -87,17 +94,24 @@ fn swaps_lose_nothing(seed: u64, swaps: usize) {
                 load.until(|ledger| ledger.process.children().is_empty());
             }
             Refusal => load.until(logs(REFUSED)),
+            BadFork => {
+                load.until(|ledger| logs(SWAPPED)(ledger) || logs(UNCHECKED)(ledger));
+                if !logs(SWAPPED)(&load.ledger) {
+                    load.ledger.swap(letter);
+                    load.until(logs(SWAPPED));
+                }
+            }
             KillInRehearsal => load.until(is_rehearsing),
             KillAtRandom => {
                 let delay = swap_time.mul_f64(random.random_range(0.5..1.1));
                 load.until(|_| began.elapsed() >= delay);
             }
-            KillInAudit => load.until(logs(SWAPPED)),
+            KillAfterSwap => load.until(logs(SWAPPED)),
         }
         let log = load.ledger.process.logged()[start..].to_owned();
-        assert!(!log.contains(FAILED_AUDIT) && log.contains(REFUSED) == (event == Refusal), "{log}");
+        let is_unchecked = event == BadFork && log.contains(UNCHECKED);
+        assert!(log.contains(REFUSED) == (event == Refusal || is_unchecked), "{log}");
         if event >= KillInRehearsal {
-            audits += load.ledger.process.logged().matches(PASSED_AUDIT).count();
             load.open.clear();
             load.ledger.restart(letter, LARGE);
         }
@@ -105,13 +119,13 @@ fn swaps_lose_nothing(seed: u64, swaps: usize) {
         eventually("all copies to end", || load.ledger.processes() == 1);
         *seen.entry(event).or_default() += 1;
     }
-    println!("{seen:?}; {audits} audits passed; {} writes", load.acknowledged.len());
-    assert!(audits > 0 && !load.acknowledged.is_empty(), "the swaps must have short pauses and a load");
+    println!("{seen:?}; {} writes", load.acknowledged.len());
+    assert!(!load.acknowledged.is_empty(), "the swaps must have a load");
 }
 
 #[test]
 fn each_kind_of_interrupted_swap_loses_nothing() {
-    swaps_lose_nothing(1, 6);
+    swaps_lose_nothing(1, 7);
 }
 
 #[test]

@@ -13,7 +13,6 @@
 //! | `P` | has no field `pending` |
 //! | `S` | loops when it saves |
 //! | `U` | cannot start from a disk that has a note |
-//! | `W` | loops when it starts from a disk that has a note |
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
@@ -119,7 +118,6 @@ impl Handler for Ledger {
         node.state().entries = node.disk().scan("entry/")?.into_iter().map(|(_, value)| value).collect();
         node.state().notes = node.disk().scan("note/")?.into_iter().map(|(_, value)| value).collect();
         assert!(version() != 'U' || node.state().notes.is_empty(), "unknown kind of record");
-        while version() == 'W' && !node.state().notes.is_empty() {}
         Ok(())
     }
 
