@@ -1,4 +1,4 @@
-//! A swap names the top-level variables that it resets. In these plugins, their names begin with `lost`.
+//! The host refuses a swap that would reset top-level variables, and names them. In these plugins, their names begin with `lost`.
 
 mod patterns;
 mod sharing;
@@ -8,24 +8,23 @@ use glomers_test_support::driver::Driver;
 use glomers_test_support::tools::with_language;
 use glomers_toolchains::Language;
 
-use super::support::{build_source, host_ok, load_text, read_source};
+use super::support::{build_source, host, load_text, read_source};
 
 fn check(language: &Language) {
     let source = read_source("forgotten", language);
     let plugin = load_text(language, &source);
     let mut node: Driver = Driver::started(&plugin, &[]);
     assert_eq!(node.take_warnings().to_lowercase().contains("peers"), language.name == "go");
-    node.try_swap(&plugin, false).unwrap();
-    assert!(!node.take_warnings().contains("the swap reset"), "nothing has changed yet");
+    node.try_swap(&plugin, false).expect("nothing has changed yet");
     for requests in [1, 500] {
         (0..requests).for_each(|_| assert_eq!(node.ask("generate")["type"], "generate_ok"));
         let (now_ns, options) = (node.world().now_ns, SwapOptions::default().check(true));
         node.node.swap_with(now_ns, &plugin, Otherwise::Refuse, options).unwrap();
         let check = std::iter::from_fn(|| node.node.take_swap_event()).last();
         assert!(format!("{check:?}").contains("the swap would reset `lost"), "{check:?}");
-        node.try_swap(&plugin, false).unwrap();
-        let warning = node.take_warnings();
-        let (_, list) = warning.split_once("the swap reset ").unwrap();
+        let warning = node.try_swap(&plugin, false).unwrap_err();
+        node.try_swap(&plugin, true).unwrap();
+        let (_, list) = warning.split_once("the swap would reset ").unwrap();
         let named: Vec<_> =
             list.split("), ").filter_map(|it| it.strip_prefix('`')?.split_once("` (plugin.")).collect();
         assert_eq!(named.len(), 4, "{warning}");
@@ -37,8 +36,8 @@ fn check(language: &Language) {
     let place = tempfile::tempdir().unwrap();
     build_source(place.path(), "mine", language, &source);
     let test = "test -w unique-ids --plugin mine --nemesis swap=mine --nemesis-interval 1 --rate 50 --time-limit 3 --seed 1";
-    let verdict = host_ok(place.path(), &test.split(' ').collect::<Vec<_>>());
-    assert!(verdict.contains("but the swap reset `lost"), "{verdict}");
+    let verdict = String::from_utf8(host(place.path(), &test.split(' ').collect::<Vec<_>>()).stdout).unwrap();
+    assert!(verdict.contains("the swap would reset `lost") && !verdict.contains("INVALID"), "{verdict}");
 }
 
 crate::each_language!(@suites check go "suite: go" js "suite: js" python "suite: python");

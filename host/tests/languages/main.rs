@@ -35,6 +35,7 @@ mod hunts;
 mod inspect;
 mod javascript;
 mod jobs;
+mod known_losses;
 mod large_states;
 mod learners;
 mod life_cycle;

@@ -1,5 +1,5 @@
 //! After any sequence of writes, swaps, conversions, crashes, rollbacks and kills, a restart has every
-//! acknowledged write, or the node has named the loss beforehand.
+//! acknowledged write, or the operator has forced a loss that the node named.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -64,7 +64,7 @@ impl<'a> Store<'a> {
         let log = self.driver.log();
         assert!(!log.contains("discarding"));
         let names_loss = |line: &&str| line.contains("after a restart") && line.contains("would lose");
-        self.has_warned |= log.lines().filter(names_loss).any(|line| line.contains("WARN"));
+        self.has_warned |= log.lines().filter(names_loss).any(|line| line.contains("it was forced"));
         self
     }
 
@@ -127,14 +127,21 @@ fn each_kind_of_change_has_its_outcome(plugins: &[Plugin], load: &str, otherwise
     assert_eq!(undeclared, (MOVES, false, true));
     assert_eq!(store().swap(READS_BOTH, upgrade()).write(0).crash().outcome(), (FIRST, false, true));
     let mut blind = store();
-    blind.swap(MOVES_AND_LOADS_NOTHING, plain).write(0).crash();
+    blind
+        .swap(MOVES_AND_LOADS_NOTHING, plain)
+        .swap(MOVES_AND_LOADS_NOTHING, plain.forced(true))
+        .write(0)
+        .crash();
     assert!(blind.driver.node.degradation().unwrap().contains("Do not restore the old file"));
     for version in [FORGETS, FORGETS_IN_VERSION_2] {
-        let mut refused = store();
-        assert!(refused.swap(version, upgrade()).driver.log().contains(r#"keys ("a/k0", "a/k1")"#));
-        assert_eq!(refused.outcome(), (FIRST, false, true));
-        for options in [plain, upgrade().forced(true)] {
-            assert_eq!(store().swap(version, options).outcome(), (version, true, false));
+        for options in [plain, upgrade(), plain.forced(true)] {
+            let mut refused = store();
+            assert!(refused.swap(version, options).driver.log().contains(r#"keys ("a/k0", "a/k1")"#));
+            assert_eq!(refused.outcome(), (FIRST, false, true));
+            assert_eq!(
+                store().swap(version, options).swap(version, options.forced(true)).outcome(),
+                (version, true, false)
+            );
         }
     }
     assert_eq!(store().swap(REWRITES, upgrade()).crash().outcome(), (REWRITES, false, true));
@@ -162,7 +169,10 @@ fn run_sequence(plugins: &[Plugin], load: &str, seed: u64) -> (bool, bool) {
     for _ in 0..random.random_range(3..12) {
         match random.random_range(0..9) {
             0..3 => store.write(random.random_range(0..5)),
-            3 => store.swap(random.random_range(FIRST..=REWRITES), SwapOptions::default()),
+            3 => {
+                let (version, plain) = (random.random_range(FIRST..=REWRITES), SwapOptions::default());
+                store.swap(version, plain).swap(version, plain.forced(true))
+            }
             4 | 5 => store.swap(random.random_range(FIRST..=REWRITES), upgrade()),
             6 | 7 => store.crash(),
             _ => store.kill(),

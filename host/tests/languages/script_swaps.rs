@@ -65,7 +65,7 @@ fn work_that_comes_back_does_not_block_a_swap(versions: &Versions) {
         // The peer is down, so the swap may have to give up a poll.
         let warnings = rig.take_warnings();
         let has_given_up = design == "polling" && warnings.contains("gave up an overdue call to n2");
-        assert!(warnings.is_empty() || has_given_up && !warnings.contains("; but "), "{warnings}");
+        assert!(warnings.is_empty() || has_given_up && !warnings.contains("forced"), "{warnings}");
         rig.sent.clear();
         rig.pass_ms(2500);
         assert!(!rig.sent_to("n2").is_empty(), "the work continues");
@@ -226,15 +226,14 @@ fn the_build_warns_of_a_start_hook_that_precedes_load() {
 
 #[test]
 #[ignore = "suite: js"]
-fn a_conversion_gets_a_warning_only_if_it_empties_the_state() {
+fn a_conversion_is_refused_only_if_it_empties_the_state() {
     with_language("js", |language| {
         let versions = Versions::build(language, "-conversion");
-        let warnings = |design| {
-            let mut rig = start(&versions.old, design);
-            assert_eq!(rig.try_swap(&versions.new, false), Ok(()));
-            rig.take_warnings()
-        };
-        assert_contains(&warnings("wrong-name"), "the conversion from version 1 left an empty state");
-        assert_eq!(["correct", "no-data"].map(warnings), ["", ""]);
+        let swap = |design| start(&versions.old, design).try_swap(&versions.new, false);
+        assert_contains(
+            &swap("wrong-name").unwrap_err(),
+            "the conversion from version 1 leaves an empty state",
+        );
+        assert_eq!(["correct", "no-data"].map(swap), [Ok(()), Ok(())]);
     });
 }

@@ -71,7 +71,10 @@ fn an_edited_project_goes_on(language: &'static Language) {
         let text =
             shell(place, "call n1 add; swap old.wasm n1; wait 1s; call n1 flush; swap old.wasm n1; wait 1s");
         let (aliased, reassigned) = text.split_once("flush").unwrap();
-        assert!(!aliased.contains("warning") && reassigned.contains("the swap reset `batch`"), "{text}");
+        assert!(
+            !aliased.contains("refused") && reassigned.contains("the swap would reset `batch`"),
+            "{text}"
+        );
     }
 }
 

@@ -40,8 +40,7 @@ fn check(language: &Language) {
     assert_eq!(node.ask("step")["text"], second_step);
 
     let mut node = started(&["step", "replace"]);
-    node.try_swap(&first, false).unwrap();
-    assert!(node.take_warnings().contains("the swap reset `state`"));
+    node.expect_refusal(&first, "the swap would reset `state`");
 
     let place = tempfile::tempdir().unwrap();
     let project = new_project(place.path(), "loaded", language.name);

@@ -1,4 +1,4 @@
-//! A waiting swap does bounded harm, and ends no healthy job. All of this runs in virtual time.
+//! A waiting swap does bounded harm, and ends no job or handler without force. All of this runs in virtual time.
 
 use glomers_runtime::guest::Plugin;
 use glomers_runtime::node::{
@@ -41,7 +41,7 @@ fn dependent_jobs_keep_running(plugin: &Plugin) {
         assert!(!swaps_within(&mut node, plugin, 200_000));
         let ends_ms = [times_ms(&node, "end"), vec![node.now_ms()]].concat();
         assert!(ends_ms.windows(2).all(|pair| pair[1] - pair[0] < 5500 + flush_ms), "{ends_ms:?}");
-        assert!(node.log().contains("depend on each other") && !node.log().contains("loop"));
+        assert!(node.log().contains("awaits no other job"));
     }
 }
 
@@ -54,83 +54,66 @@ fn long_jobs_need_no_force_and_a_withdrawn_upgrade_never_swaps(plugin: &Plugin) 
     node.drive(|node, now_ns| node.swap_with(now_ns, plugin, Otherwise::Refuse, options)).unwrap();
     node.pass_ms(8000);
     assert!(
-        node.node.take_swap().unwrap().unwrap_err().contains("is slow") && has_pending_upgrade(&node.node)
+        node.node.take_swap().unwrap().unwrap_err().contains("has not finished")
+            && has_pending_upgrade(&node.node)
     );
     node.drive(withdraw_upgrade).unwrap();
     check_swap_invariants(&mut node.node).unwrap();
     assert_eq!(node.wait_for(60_000, |node| node.node.take_swap()), None);
 }
 
-fn a_cure_ends_only_the_job_that_crashed(good: &Plugin, bad: &Plugin) {
-    for is_job in [false, true] {
-        let mut node = started(good, "none", 0);
-        node.try_swap(bad, false).unwrap();
-        node.ask("transfer");
-        node.request(json!({"type": "beat", "job": is_job}));
-        node.pass_ms(2000);
-        assert!(node.node.degradation().is_some());
-        assert!(swaps_within(&mut node, good, 15_000));
-    }
-}
-
-/// Crashes a task that began in the same event as a healthy job. Returns whether the cure let that job finish.
-fn spares_sibling(good: &Plugin, bad: &Plugin, beat: &Value) -> bool {
+/// Crashes a task, offers the corrected version, and lets every healthy job end. Returns whether that version
+/// got in without force. It must not while a job is open.
+fn is_cured(good: &Plugin, bad: &Plugin, requests: &[Value]) -> bool {
     let mut node = started(good, "none", 0);
     node.try_swap(bad, false).unwrap();
-    node.request(beat.clone());
-    node.pass_ms(2000);
-    assert!(node.node.degradation().is_some(), "{beat}");
-    node.swap(good, Otherwise::Refuse);
-    node.pass_ms(6000);
-    node.request(json!({"type": "release"}));
-    node.pass_ms(15_000);
-    let is_spared = times_ms(&node, "end").len() == 1;
-    assert_eq!(node.node.running_version(), good.version(), "{beat}");
-    assert_eq!(node.take_warnings().contains("probably inside"), beat["job"] == true || !is_spared, "{beat}");
-    is_spared
-}
-
-fn a_cure_waits_for_sibling_jobs(good: &Plugin, bad: &Plugin) {
-    for (is_job, is_trap) in [(false, false), (true, false), (false, true), (true, true)] {
-        for (order, sibling) in
-            ["before", "after"].into_iter().flat_map(|it| [(it, "sleep"), (it, "steps"), (it, "message")])
-        {
-            let beat = json!({"type": "beat", "job": is_job, "trap": is_trap, order: sibling});
-            // A known limit: this has the same imports as a trap inside the job, so the cure only warns.
-            let is_ambiguous = is_trap && !is_job && (order, sibling) == ("before", "message");
-            assert_eq!(spares_sibling(good, bad, &beat), !is_ambiguous, "{beat}");
-        }
-    }
-}
-
-/// Crashes a task outside the job that `request` starts, and checks that the cure lets the job finish.
-fn the_job_outlasts_a_crash(good: &Plugin, bad: &Plugin, request: &Value) {
-    let mut node = started(good, "none", 0);
-    node.try_swap(bad, false).unwrap();
-    node.request(request.clone());
+    requests.iter().for_each(|request| _ = node.request(request.clone()));
     node.pass_ms(2000);
     node.swap(good, Otherwise::Refuse);
     node.pass_ms(6000);
     node.request(json!({"type": "release"}));
     node.pass_ms(30_000);
-    assert!(!times_ms(&node, "end").is_empty(), "{request}\n{}", node.log());
-    assert_eq!(times_ms(&node, "begin").len(), times_ms(&node, "end").len(), "{request}\n{}", node.log());
-    assert_eq!(node.node.running_version(), good.version(), "{request}\n{}", node.log());
+    let (is_cured, log) = (node.node.running_version() == good.version(), node.log());
+    if is_cured {
+        assert!(
+            times_ms(&node, "begin").len() == 1 && times_ms(&node, "end").len() == 1,
+            "{requests:?}\n{log}"
+        );
+    } else {
+        assert!(node.node.degradation().is_some() && log.contains("has not finished"), "{requests:?}\n{log}");
+        node.try_swap(good, true).unwrap();
+    }
+    is_cured
 }
 
-fn a_copy_that_hangs_does_not_make_a_job_look_slow(plugin: &Plugin) {
+fn a_cure_waits_for_healthy_jobs_and_needs_force_for_one_that_crashed(good: &Plugin, bad: &Plugin) {
+    for (is_job, is_trap) in [(false, false), (true, false), (false, true), (true, true)] {
+        let beat = json!({"type": "beat", "job": is_job, "trap": is_trap});
+        assert_eq!(is_cured(good, bad, &[json!({"type": "transfer"}), beat.clone()]), !is_job, "{beat}");
+        for (order, sibling) in
+            ["before", "after"].into_iter().flat_map(|it| [(it, "sleep"), (it, "steps"), (it, "message")])
+        {
+            let beat = json!({"type": "beat", "job": is_job, "trap": is_trap, order: sibling});
+            assert_eq!(is_cured(good, bad, std::slice::from_ref(&beat)), !is_job, "{beat}");
+        }
+    }
+    // The timers of a job cannot be told from those of the handler that started it, so they stop with it.
+    for job in ["sleep", "steps", "message"] {
+        assert_eq!(is_cured(good, bad, &[json!({"type": "spawn", "job": job})]), job == "message", "{job}");
+    }
+}
+
+fn a_stuck_job_is_named(plugin: &Plugin) {
     let mut node = started(plugin, "stuck", 0);
-    assert!(!swaps_within(&mut node, plugin, 6000));
-    assert!(node.log().contains("one job that ends") && !node.log().contains("is slow"));
+    assert!(!swaps_within(&mut node, plugin, 6000) && node.log().contains("one job that ends"));
 }
 
-fn a_swap_warns_of_a_handler_that_it_ends(plugin: &Plugin) {
+fn a_swap_waits_for_a_handler_whose_request_has_expired(plugin: &Plugin) {
     let mut node = started(plugin, "none", 0);
     node.request(json!({"type": "hang"}));
-    assert!(swaps_within(&mut node, plugin, 10_000));
-    assert!(node.take_warnings().contains("had not replied within 5 s"));
-    assert!(swaps_within(&mut node, plugin, 0));
-    assert_eq!(node.take_warnings(), "");
+    assert!(!swaps_within(&mut node, plugin, 60_000) && node.log().contains("has not finished"));
+    node.request(json!({"type": "release"}));
+    assert_eq!(node.wait_for(5000, |node| node.node.take_swap()).map(|it| it.is_ok()), Some(true));
 }
 
 fn loops_do_not_stop_the_node(plugin: &Plugin) {
@@ -166,22 +149,17 @@ fn versions(language: &Language) -> [Plugin; 2] {
 
 fn check_panics(language: &Language) {
     let [good, bad] = versions(language);
-    for kind in ["sibling", "spawn"] {
-        the_job_outlasts_a_crash(&good, &bad, &json!({"type": kind}));
-    }
+    assert!(is_cured(&good, &bad, &[json!({"type": "sibling"})]));
+    assert!(is_cured(&good, &bad, &[json!({"type": "spawn"})]));
 }
 
 fn check(language: &Language) {
     let [good, bad] = versions(language);
     dependent_jobs_keep_running(&good);
     long_jobs_need_no_force_and_a_withdrawn_upgrade_never_swaps(&good);
-    a_cure_ends_only_the_job_that_crashed(&good, &bad);
-    a_cure_waits_for_sibling_jobs(&good, &bad);
-    for job in ["sleep", "steps", "message"] {
-        the_job_outlasts_a_crash(&good, &bad, &json!({"type": "spawn", "job": job}));
-    }
-    a_copy_that_hangs_does_not_make_a_job_look_slow(&good);
-    a_swap_warns_of_a_handler_that_it_ends(&good);
+    a_cure_waits_for_healthy_jobs_and_needs_force_for_one_that_crashed(&good, &bad);
+    a_stuck_job_is_named(&good);
+    a_swap_waits_for_a_handler_whose_request_has_expired(&good);
     loops_do_not_stop_the_node(&good);
     the_standby_waits_longer_after_a_longer_pause(&good, &bad);
 }

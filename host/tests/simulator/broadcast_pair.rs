@@ -67,7 +67,7 @@ fn swaps_there_and_back_in_a_partition_lose_nothing_and_warn_only_of_the_calls_t
             let cut = format!("gave up an overdue call to {}", if node == 2 { "" } else { "n2" });
             for line in log.lines().filter(|line| line.to_lowercase().contains("warn")) {
                 assert!(
-                    line.contains(&cut) && !line.contains("; but ") && !line.contains("was skipped"),
+                    line.contains(&cut) && !line.contains("forced") && !line.contains("was skipped"),
                     "{log}"
                 );
             }

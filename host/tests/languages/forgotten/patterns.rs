@@ -28,9 +28,8 @@ fn each_changed_name_of_a_pattern_is_named_with_its_line() {
         let plugin = load_text(language, SOURCE);
         let mut node: Driver = Driver::started(&plugin, &[]);
         node.ask("add");
-        node.try_swap(&plugin, false).unwrap();
-        let warning = node.take_warnings();
-        let names = "the swap reset `count` (plugin.js:2), `total` (plugin.js:2), `first` (plugin.js:3), \
+        let warning = node.try_swap(&plugin, false).unwrap_err();
+        let names = "the swap would reset `count` (plugin.js:2), `total` (plugin.js:2), `first` (plugin.js:3), \
                      `others` (plugin.js:3), `parse` (plugin.js:6), which";
         assert!(warning.contains(names) && warning.contains("in place"), "{warning}");
     });

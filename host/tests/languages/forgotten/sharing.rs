@@ -16,15 +16,17 @@ const FLAGS: &str = "-w echo --plugin mine --node-count 3 --time-limit 3 --seed 
 
 #[test]
 #[ignore = "suite: go"]
-fn a_swap_warns_exactly_if_it_splits_a_value() {
+fn a_swap_is_refused_exactly_if_it_splits_a_value() {
     with_language("go", |language| {
         let plugin = load_text(language, SOURCE);
         for (flaw, is_split) in [("none", false), ("shared", true)] {
             let mut node: Driver = Driver::started(&plugin, &[("flaw", flaw)]);
             for _ in 0..2 {
                 node.ask("echo");
-                node.try_swap(&plugin, false).unwrap();
-                assert_eq!(node.take_warnings().contains(SHARED), is_split);
+                let outcome = node.try_swap(&plugin, false);
+                assert_eq!(outcome.map_err(|reason| reason.contains(SHARED)).err(), is_split.then_some(true));
+                assert_eq!(node.ask("joined")["value"], true);
+                node.try_swap(&plugin, true).unwrap();
                 assert_eq!(node.ask("joined")["value"], !is_split);
             }
         }
