@@ -79,6 +79,11 @@ func onRestore(version, savedAt, savedLength uint32) unsafe.Pointer {
 
 //go:wasmexport glomers:node/handover@0.1.1#start
 func onStart() unsafe.Pointer {
+	// The host calls this again if the swap is forced.
+	if loss := successor.loss; loss != "" {
+		successor.loss = ""
+		return startFailure("loss: " + loss)
+	}
 	running.startBackground()
 	endExclusive()
 	settle()

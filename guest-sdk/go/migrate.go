@@ -38,6 +38,8 @@ import (
 // JSON has no references, so a pointer or a map that occurs twice becomes two copies, unless main or the handler of "init" shares
 // it in the same way. Tests and swaps warn of that.
 //
+// A [time.Time] keeps its monotonic reading and its location, so it compares as it would without the swap.
+//
 // Locks, unexported channels, loggers, a [Node] and a [KV] need no tag. The successor gets new locks. The others must be created
 // again by main, the handler of "init" or [Node.OnStart], or the swap is refused. A timer, a context or a function that these do not
 // create is nil after a swap.
@@ -59,6 +61,9 @@ func (n *Node) Migrate(version int, state any) {
 //
 // During Convert, the maps and slices that init has filled are empty. One gets its contents back if Convert leaves it alone
 // and the saved state has no field of that name.
+//
+// A time that Convert decodes gets its monotonic reading back after Convert has returned, wherever it then is in the state. So
+// copy times unchanged, and leave comparisons and arithmetic to [Node.OnStart].
 type Converter interface {
 	Convert(version int, saved []byte) error
 }

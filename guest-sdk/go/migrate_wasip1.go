@@ -50,7 +50,13 @@ func onLoad(
 	pairs := textsAt(settingsAt, 2*settingCount)
 	state := stateAt(savedAt, savedLength)
 	clearArena()
-	return start(id, ids, pairs, func() error { return running.load(int(version), state) })
+	return start(id, ids, pairs, func() error {
+		loss, err := loadState(running.state, state, func(text []byte) error { return running.load(int(version), text) })
+		if loss != "" {
+			return errors.New(loss)
+		}
+		return err
+	})
 }
 
 // save returns the state for a successor, or nil while the node is not at rest.
@@ -66,7 +72,7 @@ func (n *Node) snapshot() ([]byte, error) {
 	if n.state == nil {
 		return nil, errors.New("the plugin does not call Node.Migrate")
 	}
-	return marshalState(n.state, n.defaults)
+	return saveState(n.state, n.defaults)
 }
 
 // load takes over what a predecessor has saved.

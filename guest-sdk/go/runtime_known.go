@@ -42,6 +42,12 @@ func hasUsedTimers() bool
 //go:linkname nanotime runtime.nanotime
 func nanotime() int64
 
+//go:linkname startNano time.startNano
+var startNano int64
+
+// monotonicOrigin is the value of the node's monotonic clock from which a time.Time counts its reading. It differs between builds.
+func monotonicOrigin() int64 { return startNano }
+
 // earliestTimer returns a lower bound on the deadlines of all timers, or never. It includes those that have stopped.
 //
 //go:linkname earliestTimer runtime.timeSleepUntil

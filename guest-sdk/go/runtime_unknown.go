@@ -8,6 +8,7 @@ package glomers
 
 import (
 	"runtime"
+	"sync"
 	"time"
 	"unsafe"
 )
@@ -38,6 +39,15 @@ func findTimerHeap() *timerHeap { return nil }
 var clockOrigin = time.Now()
 
 func nanotime() int64 { return int64(time.Since(clockOrigin)) }
+
+//go:linkname systemClock runtime.nanotime
+func systemClock() int64
+
+// monotonicOrigin is too small by the time between its two readings of the clock.
+var monotonicOrigin = sync.OnceValue(func() int64 {
+	clock, now := systemClock(), time.Now()
+	return clock - layoutOf(&now).reading
+})
 
 func earliestTimer() int64 { return nextPoll() }
 

@@ -76,6 +76,27 @@ func marshalState(state any, initial defaults) ([]byte, error) {
 	return text, nil
 }
 
+// saveState is marshalState, followed by what the JSON of the state's times lacks.
+func saveState(state any, initial defaults) ([]byte, error) {
+	text, err := marshalState(state, initial)
+	if err != nil {
+		return nil, err
+	}
+	return appendTimes(text, savedTimesOf(state)), nil
+}
+
+// loadState passes the JSON of a saved state to decode, and then completes the times. It describes a loss that the JSON does not show.
+func loadState(state any, saved []byte, decode func(text []byte) error) (loss string, err error) {
+	text, times, err := cutTimes(saved)
+	if err != nil {
+		return "", fmt.Errorf("its state cannot be read: %w", err)
+	}
+	if err := decode(text); err != nil || len(times) == 0 {
+		return "", err
+	}
+	return restoreTimes(state, times), nil
+}
+
 // refusalOf names all fields that cannot be saved. failure is the error of json.Marshal, if it had one.
 func refusalOf(state any, initial defaults, failure error) error {
 	problems := typeProblems(reflect.TypeOf(state), "state", true)

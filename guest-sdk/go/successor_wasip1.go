@@ -12,6 +12,8 @@ var successor struct {
 	// Whether init has been called, and the state has not been restored yet.
 	hasInitialState bool
 	failure         error
+	// What restore has lost, until `start` reports it.
+	loss string
 }
 
 // prepareSuccessor runs main, and then the init handler if withInit is set.
@@ -79,15 +81,18 @@ func withInitWork(items []workItem) []workItem {
 }
 
 // restore replaces the initial state. No other goroutine runs meanwhile, unless the scheduler has already taken over.
-func (n *Node) restore(version int, saved []byte) error {
+func (n *Node) restore(version int, saved []byte) (err error) {
 	if successor.failure != nil {
 		return successor.failure
 	}
-	load := func() error { return n.load(version, saved) }
 	isInitialized := successor.hasInitialState && n.state != nil
 	successor.hasInitialState = false
-	if !isInitialized {
-		return load()
-	}
-	return replaceState(n.state, n.defaults, saved, version != n.version, load)
+	successor.loss, err = loadState(n.state, saved, func(text []byte) error {
+		load := func() error { return n.load(version, text) }
+		if !isInitialized {
+			return load()
+		}
+		return replaceState(n.state, n.defaults, text, version != n.version, load)
+	})
+	return err
 }
