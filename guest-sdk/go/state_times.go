@@ -270,11 +270,18 @@ func restoreTimes(state any, times []savedTime) (loss string) {
 			return
 		}
 		// The greatest text is the same in any order of the walk.
-		loss = max(loss, fmt.Sprintf("%s would lose its monotonic clock reading or its location, because it can have come from "+
-			"`%s` or `%s`, which hold the same instant: move only one of those fields in each swap",
-			strings.Join(path.texts(), "."), strings.Join(origins[0].place, "."), strings.Join(origins[rival].place, ".")))
+		loss = max(loss, describeAmbiguity(path.texts(), origins[0].place, origins[rival].place))
 	})
 	return loss
+}
+
+func describeAmbiguity(path, one, other []string) string {
+	if slices.Equal(one, other) && slices.Contains(path, keyStep) {
+		return strings.Join(path, ".") + " stands for several keys with the same JSON, whose entries would merge: use UTC times as keys"
+	}
+	return fmt.Sprintf("%s would lose its monotonic clock reading or its location, because it can have come from `%s` or `%s`, "+
+		"which hold the same instant: move only one of those fields in each swap",
+		strings.Join(path, "."), strings.Join(one, "."), strings.Join(other, "."))
 }
 
 func (r *timeRestorer) apply(t *time.Time, detail timeDetail) {

@@ -153,6 +153,14 @@ func TestATimeOfUnknownOriginIsALoss(t *testing.T) {
 	}
 }
 
+func TestKeysThatWouldMergeAreALoss(t *testing.T) {
+	now := time.Now()
+	before, after := map[time.Time]int{now: 1, now.Round(0): 2}, map[time.Time]int{}
+	if loss := swapTimes(t, &before, &after, nil); !strings.Contains(loss, "would merge") {
+		t.Errorf("%q: %v", loss, after)
+	}
+}
+
 func TestTheSavedTimesAreOrdinaryJSON(t *testing.T) {
 	state := Lease{time.Now()}
 	plain, _ := json.Marshal(state)

@@ -26,6 +26,7 @@ mod go_clock;
 mod go_designs;
 mod go_library;
 mod go_timers;
+mod go_times;
 mod grading;
 mod growth;
 mod guests;

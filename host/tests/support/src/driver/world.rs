@@ -20,6 +20,8 @@ pub struct World {
     pub ns_per_reading: u64,
     /// The total time of those readings.
     pub work_ns: u64,
+    /// How far the wall clock has been set forward. This does not affect the node's monotonic clock.
+    pub wall_step_ns: i64,
     /// The last random number.
     pub random: u64,
     /// The contents of the disk.
@@ -41,7 +43,7 @@ impl Environment for World {
     }
 
     fn wall_clock_ns(&mut self) -> u64 {
-        EPOCH_NS + self.now_ns
+        (EPOCH_NS + self.now_ns).saturating_add_signed(self.wall_step_ns)
     }
 
     fn random(&mut self) -> u64 {
