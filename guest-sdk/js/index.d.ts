@@ -33,7 +33,10 @@ export class Message<Body = Json> {
 export interface StateOptions {
   /** The default is 1. Increase it when you rename or remove a field. */
   version?: number;
-  /** Returns today's form of a state of another version, or `undefined` to refuse it. */
+  /**
+   * Returns today's form of a state of another version, or `undefined` to refuse it. Test the version, because a rollback passes a
+   * newer one: `({ values, ...rest }, version) => (version === 1 ? { seen: values, ...rest } : undefined)`.
+   */
   convert?: (saved: Json, version: number) => unknown;
   /**
    * The classes whose instances the state may hold, besides the plugin's top-level ones. An instance in place of its class is an

@@ -58,7 +58,14 @@ class Node:
     def on_inspect(self, state: _Hook) -> _Hook:
         """Chooses what reports show, instead of the whole state. The function must have no effects."""
     def on_convert(self, convert: _Convert) -> _Convert:
-        """Registers the function that returns today's form of a state of another version, or `None` to refuse it."""
+        """Registers the function that returns today's form of a state of another version, or `None` to refuse it.
+
+        Test the version, because a rollback passes a newer one:
+
+            @node.on_convert
+            def convert(saved, version):
+                return {"seen": saved.pop("values"), **saved} if version == 1 else None
+        """
     def on_save(self, *, version: int) -> Callable[[_Hook], _Hook]:
         """Saves the state by hand, instead of `node.state`."""
     def on_load(self, load: _Load) -> _Load:

@@ -132,7 +132,9 @@ class DeclaredState(Migration):
         holders = [value_at(self.root, field[:-1]) for field, _ in defaults.values]
 
         decoder = Decoder(types, context, self._excluded, builds_classes=not is_converted)
-        fields = self._fields(json.loads(saved), types, decoder, version)
+        fields, omitted = self._fields(json.loads(saved), types, decoder, version)
+        for name in self._hidden_resets(omitted, saved, context):
+            decoder.lose(f"state.{name}", " is reset, because on_convert leaves it out: pass the other fields on with `**saved`")
         # The saved order decides which reference to a shared object comes first.
         attributes = getattr(self.root, "__dict__", {})
         added = {name: value for name, value in attributes.items() if name not in fields}
@@ -225,14 +227,15 @@ class DeclaredState(Migration):
                 found.setdefault(id(initial), loaded)
         return found
 
-    def _fields(self, form: Any, types: dict[str, Any], decoder: Decoder, version: int) -> dict[str, Any]:
+    def _fields(self, form: Any, types: dict[str, Any], decoder: Decoder, version: int) -> tuple[dict[str, Any], dict[str, Any]]:
+        """The loaded fields, and the old values of those that both versions have, but the conversion's result lacks."""
         kind = type(self.root)
         if types["rows"]:
             form = decoder.root_fields(form, types["root"], self.root)
             if version == self.version:
-                return form
+                return form, {}
         names = [field.name for field in dataclasses.fields(kind)]
-        kept = [name for name in names if isinstance(form, dict) and name in form and [name] not in self._excluded]
+        kept = {name: form[name] for name in names if isinstance(form, dict) and name in form and [name] not in self._excluded}
         state = self._current(form, version)
         if isinstance(state, kind):
             state = {name: getattr(state, name) for name in names}
@@ -241,8 +244,16 @@ class DeclaredState(Migration):
             if len(names) != 1:
                 raise Refused("the saved state is not a dict; increase the version, and add on_convert")
             state = {names[0]: state}
-        if reset := [f"state.{name}" for name in kept if name not in state]:
-            logger.warning("on_convert leaves out %s, so the swap resets that; pass the other fields on with `**saved`", ", ".join(reset))
+        omitted = {name: value for name, value in kept.items() if name not in state}
         # JavaScript saves a BigInt as a string.
         coercion = Coercion(frozenset({"str"})) if types.get("hasBigInts") else decoder.coercion
-        return coercion.fields(state, kind, self.root, "state")
+        return coercion.fields(state, kind, self.root, "state"), omitted
+
+    def _hidden_resets(self, omitted: dict[str, Any], saved: bytes, context: Context) -> Iterator[str]:
+        """The host finds an omitted field by its JSON. It misses one that was saved like its initial value, although it differs: a
+        reference to a large shared object is saved as `null`."""
+        forms = json.loads(saved) if omitted else {}
+        for name, value in omitted.items():
+            initial, old = (json.loads(kinds.to_text(encode([it], context).form))[0] for it in (getattr(self.root, name, None), value))
+            if forms.get(name) == initial != old:
+                yield name

@@ -12,6 +12,7 @@ const CHANGE = /(?<![.#\w$])(\w+)(?:\.\w+|\[[^\]]*\])*(?:\+\+|--| [-+*|^?]{0,2}=
 
 export const pluginCode = {
   isKnown: false,
+  source: '',
   /** If this is false, saving skips a check that would double its time. */
   mayHaveUnusualProperties: true,
   /** @type {Map<string, any>} The top-level values and their members, by names such as `NONE` and `Role.LEADER`. */
@@ -33,6 +34,7 @@ export const pluginCode = {
  */
 export function readCode(source, isWhole, values, isState) {
   pluginCode.isKnown = true;
+  pluginCode.source = source;
   pluginCode.mayHaveUnusualProperties = !isWhole || UNUSUAL_PROPERTY.test(source);
   pluginCode.literals = literalsOf(source);
   pluginCode.outlines = pluginCode.literals.map(outlineOf);
@@ -43,6 +45,19 @@ export function readCode(source, isWhole, values, isState) {
     if (keys.length > MAX_CONSTANTS) continue;
     for (const key of keys) pluginCode.constants.set(`${name}.${key}`, Object.getOwnPropertyDescriptor(value, key).value);
   }
+}
+
+/** @type {Map<string, Set<string>>} */
+const uses = new Map();
+
+/** @type {(name: string) => Set<string>} The line and the object of each use of a property. A destructured one has no object. */
+export function usesOf(name) {
+  if (!uses.has(name)) {
+    const use = RegExp(`(?:([\\w$]+|[)\\]])\\??\\.|(?<![.\\w$]))${name.replace(/\W/g, '\\$&')}(?![\\w$]|["']?:)`, 'g');
+    const usesIn = (/** @type {string} */ line, /** @type {number} */ index) => Array.from(line.matchAll(use), (match) => `${index} ${match[1] ?? ''}`);
+    uses.set(name, new Set(pluginCode.source.split('\n').flatMap((line, index) => (line.includes(name) ? usesIn(line, index) : []))));
+  }
+  return uses.get(name);
 }
 
 /** @type {(closure: Function) => boolean} Whether a function changes a variable that is neither its own nor at the top level. */

@@ -1,7 +1,6 @@
 /*
  * The state that `node.state` declares. A swap refills the declared containers, so a variable that refers to one stays valid.
  */
-import { log } from '../console.js';
 import { fill, isNearRoot } from '../defaults.js';
 import { fieldsOf, nameOf, placesOf, valueAt } from '../fields.js';
 import { linKv, lwwKv, seqKv } from '../kv.js';
@@ -174,8 +173,9 @@ export class DeclaredState {
     const decoder = new StateDecoder(types ?? {});
     const decoded = decoder.decode(json, types?.root ?? types?.type ?? 0, Object.fromEntries(direct.map((it) => [it.field[0], it.value])));
     for (const name of reset) delete decoded[name];
-    const saved = convert ? this.#converted(decoded, convert) : this.#withFields(decoded);
+    const { saved, omitted } = convert ? this.#converted(decoded, convert) : { saved: this.#withFields(decoded), omitted: [] };
     const edits = new StateEdits(decoder, types ?? {}, this.#context(saved), convert !== undefined, text);
+    for (const name of this.#hiddenResets(omitted, text)) edits.lose(nameOf([name]), ' is reset, because `convert` leaves it out: pass the other fields on with `...rest`');
     const { removed, defaults } = compareFields(saved);
     for (const field of removed) {
       const marker = decoder.markers.get(valueAt(saved, field));
@@ -205,15 +205,32 @@ export class DeclaredState {
     return [...(types?.losses ?? []).filter(isKept), ...edits.losses.values()].slice(0, MAX_LOSSES);
   }
 
-  /** @type {(decoded: any, convert: (saved: any) => any) => any} */
+  /**
+   * `omitted` has the names and the old values of the fields that both versions have, but the conversion's result lacks.
+   * @type {(decoded: any, convert: (saved: any) => any) => { saved: any, omitted: [string, unknown][] }}
+   */
   #converted(decoded, convert) {
     // An excluded field gets its initial value afterwards.
     for (const [name, ...rest] of this.#excluded) if (rest.length === 0) Reflect.deleteProperty(Object(decoded), name);
     const kept = Object.keys(this.root).filter((name) => valueAt(decoded, [name]) !== undefined && typeof decoded[name] !== 'symbol');
+    const before = kept.map((name) => /** @type {[string, unknown]} */ ([name, decoded[name]]));
     const saved = this.#withFields(convert(decoded));
-    const reset = kept.filter((name) => !Object.hasOwn(saved, name)).map((name) => nameOf([name]));
-    if (reset.length > 0) log('warn', `\`convert\` leaves out ${reset.join(', ')}, so the swap resets that; pass the other fields on with \`...rest\``);
-    return saved;
+    return { saved, omitted: before.filter(([name]) => !Object.hasOwn(saved, name)) };
+  }
+
+  /**
+   * The host finds an omitted field by its JSON. It misses one that was saved like its initial value, although it differs: a
+   * reference to a large shared object is saved as `null`.
+   * @type {(omitted: [string, unknown][], text: string) => string[]}
+   */
+  #hiddenResets(omitted, text) {
+    if (omitted.length === 0) return [];
+    const [json, context] = [JSON.parse(text), this.#context(this.root)];
+    const isHidden = (/** @type {[string, unknown]} */ [name, value]) => {
+      const initial = valueAt(this.root, [name]);
+      return haveSameJson([json[name]], [initial], context) && !haveSameJson([value], [initial], context);
+    };
+    return omitted.filter(isHidden).map(([name]) => name);
   }
 
   /** @type {(saved: object, types: Types, edits: StateEdits) => void} Converts the fields that are now declared as another scalar. */

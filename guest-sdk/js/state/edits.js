@@ -5,7 +5,7 @@
  */
 import { log, picture } from '../console.js';
 import { memberAt, stepsOf } from '../fields.js';
-import { constantValue, isBlank, isChanging, pluginCode } from './code.js';
+import { constantValue, isBlank, isChanging, pluginCode, usesOf } from './code.js';
 import { StateDecoder } from './decoder.js';
 import { EXCLUDE_ADVICE, encodeState, excludedFrom, haveSameJson } from './encoder.js';
 import { classes, create, hasFields, hasMembers, isAccessor, isScalar, kindOf, refill, replaceMembers, setField, stepTo, withKind } from './kinds.js';
@@ -54,6 +54,13 @@ export function hasSameInputs(value, counterpart, name) {
   const inputs = [...fields].filter(([field, { code }]) => words.has(`this.${field}`) || (words.has(code) && !constantValue({ kind: '', code })));
   return typeof counterpart[name] === 'function' || inputs.every(([field]) => !Object.hasOwn(value, field) || picture(value[field]) === picture(counterpart[field]));
 }
+
+/**
+ * Whether the code reads a literal's new field, and does not fall back on the former one, as `it.total ?? it.sum` does. Then a record
+ * that has only the former field has lost its value, whichever code created it.
+ * @type {(name: string, former: string) => boolean}
+ */
+const isReadInstead = (name, former) => usesOf(name).size > 0 && ![...usesOf(name)].some((use) => usesOf(former).has(use));
 
 export class StateEdits {
   /** @type {Map<string, string>} The first loss of each kind. */
@@ -258,11 +265,12 @@ export class StateEdits {
     return kindOf(counterpart) === kind && [...fields.keys()].every((name) => Object.hasOwn(counterpart, name));
   }
 
-  /** @type {(value: any, edit: LiteralEdit, path: string) => void} Adds the new fields that start blank, and warns of all other edits. */
+  /** @type {(value: any, edit: LiteralEdit, path: string) => void} Adds the new fields that start blank, loses a renamed one, and warns of all other edits. */
   #extendRecord(value, { old, fields, isCertain, kind }, path) {
     const advice = `; if it needs that, ${CONVERT_ADVICE}`;
     if (kind) return this.warn(path, ` is no instance of ${kind}, which has replaced a similar object literal${advice}`);
     const mayGain = isCertain && Object.keys(old).every((name) => fields.has(name));
+    const strays = this.#isConverted ? [] : Object.keys(old).filter((name) => !fields.has(name));
     for (const [name, initializer] of fields) {
       if (Object.hasOwn(value, name)) {
         const isRetyped = initializer.kind && Object.hasOwn(old, name) && ![old[name], kindOf(value[name])].includes(initializer.kind);
@@ -273,6 +281,8 @@ export class StateEdits {
       if (initial && isBlank(initial.value)) {
         setField(value, name, initial.value);
         this.warn(path, ` has the keys of an object literal that gained \`${name}\`, so all such objects get that field`);
+      } else if (strays.length > 0 && strays.every((stray) => isReadInstead(name, stray))) {
+        this.lose(path, `.${strays[0]} is no longer a field of its object literal, and \`${name}\` is new: keep the old field, or ${CONVERT_ADVICE}`);
       } else {
         this.warn(path, ` lacks the field \`${name}\`, which a similar object literal has gained${advice}`);
       }

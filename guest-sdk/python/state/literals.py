@@ -74,8 +74,19 @@ def _starts_blank(initializer: Initializer) -> bool:
     return isinstance(value, (int, float, str, bytes, type(None), dict, *LISTS.values())) and not value
 
 
-def _extend(value: dict[str, Any], edit: _Edit) -> Iterator[str]:
-    """Adds the new keys that start blank, and yields warnings about these and all other edits."""
+def _is_read_instead(key: str, former_keys: list[str]) -> bool:
+    """Whether the code reads a literal's new key, and does not fall back on a former one in the same line. Then a dict that has only the
+    former key has lost its value, whichever code created it."""
+    return key in sources.uses and all(sources.uses[key].isdisjoint(sources.uses.get(it, ())) for it in former_keys)
+
+
+def _rename_of(stray: str, key: str) -> str:
+    return f"[{stray!r}] is no longer a key of its dict literal, and {key!r} is new: keep the old key, or {CONVERT_ADVICE}"
+
+
+def _extend(value: dict[str, Any], edit: _Edit, decoder: Decoder, path: str, *, is_converted: bool) -> Iterator[str]:
+    """Adds the new keys that start blank, loses a renamed one, and yields warnings about the new keys and all other edits."""
+    strays = [] if is_converted else sorted(edit.old.keys() - edit.fields)
     for key, initializer in edit.fields.items():
         if key in value:
             if initializer.kind and key in edit.old and initializer.kind not in (edit.old[key], type(value[key]).__name__):
@@ -83,6 +94,8 @@ def _extend(value: dict[str, Any], edit: _Edit) -> Iterator[str]:
         elif edit.is_certain and edit.old.keys() <= edit.fields.keys() and _starts_blank(initializer):
             value[key] = constant_value(initializer)
             yield f" has the keys of a dict literal that gained {key!r}, so all such dicts get that key"
+        elif strays and _is_read_instead(key, strays):
+            decoder.lose(path, _rename_of(strays[0], key))
         else:
             yield lack_of(key)
     if edit.fields.keys() - value.keys():
@@ -104,7 +117,7 @@ def _edit_declared(value: dict[str, Any], edit: _Edit, initial: dict[str, Any], 
         else:
             value[key] = default
             if not is_converted and (strays := sorted(edit.old.keys() - edit.fields)):
-                decoder.lose(path, f"[{strays[0]!r}] is no longer a key of its dict literal, and {key!r} is new: keep the old key, or {CONVERT_ADVICE}")
+                decoder.lose(path, _rename_of(strays[0], key))
 
 
 def apply_edits(root: Any, inherited: list[Outline], initial: dict[int, Any], decoder: Decoder, *, is_converted: bool) -> None:
@@ -122,7 +135,11 @@ def apply_edits(root: Any, inherited: list[Outline], initial: dict[int, Any], de
         if type(value) is not dict or (edit := edit_of(frozenset(value))) is None:
             continue
         is_declared = edit.is_certain and edit.fields.keys() <= initial.get(id(value), {}).keys()
-        for text in _edit_declared(value, edit, initial[id(value)], decoder, path, is_converted=is_converted) if is_declared else _extend(value, edit):
+        if is_declared:
+            texts = _edit_declared(value, edit, initial[id(value)], decoder, path, is_converted=is_converted)
+        else:
+            texts = _extend(value, edit, decoder, path, is_converted=is_converted)
+        for text in texts:
             warnings.setdefault(text, path)
     for text, path in warnings.items():
         logger.warning("%s", path + text)

@@ -48,6 +48,9 @@ literals: list[Template] = []
 assigned: set[str] = set()
 """The keys that an assignment may add to a dict."""
 
+uses: dict[str, set[tuple[str, int, str]]] = {}
+"""For each key, the module, the line and the dict's expression of each lookup."""
+
 _classes: dict[str, dict[str, Template]] = {}
 
 
@@ -58,6 +61,10 @@ def read(module: ModuleType, tree: ast.AST, text: str) -> None:
     literals.extend(it for part in _without_tables(tree, text) for it in _literals_in(part, module.__name__, set()))
     stores = [it.slice for it in ast.walk(tree) if isinstance(it, ast.Subscript) and isinstance(it.ctx, ast.Store)]
     assigned.update(it.value for it in stores if isinstance(it, ast.Constant) and isinstance(it.value, str))
+    for node in ast.walk(tree):
+        match node:
+            case ast.Subscript(owner, ast.Constant(str(key))) | ast.Call(ast.Attribute(owner, "get" | "pop"), [ast.Constant(str(key)), *_]):
+                uses.setdefault(key, set()).add((module.__name__, owner.lineno, ast.unparse(owner)))
 
 
 @cache

@@ -107,6 +107,23 @@ test('an excluded field of a record has the value that init gave it', async () =
   }
 });
 
+test('a conversion that omits a field is a loss if the JSON does not show that', async () => {
+  const before = { fields: 'current: null, sum: 0', count: 300 };
+  const converting = (result) => ({ ...before, options: `version: 2, convert: (old, version) => (version === 1 ? ${result} : undefined)` });
+  const share = (state) => Object.assign(state, { current: state.list, sum: 7 });
+  await assert.rejects(swap(before, converting('{ list: old.list, map: old.map, sum: old.sum }'), share), /loss: state.current is reset/);
+  // Nothing is lost here, and the host sees the second reset.
+  await swap(before, converting('{ list: old.list, map: old.map, sum: old.sum }'));
+  await swap(before, converting('{ list: old.list, map: old.map, current: old.current }'), share);
+});
+
+test('a renamed field of a literal is a loss if the code reads only its new name', async () => {
+  const push = (state) => state.list.push({ id: 1, name: 'one', tags: [] });
+  const reading = (code) => ({ count: 0, record: RECORD.replace('name', 'title'), init: `state.list.map((row) => ${code});` });
+  await assert.rejects(swap({ count: 0 }, reading('row.title'), push), /loss: state.list\[0\].name is no longer a field/);
+  for (const code of ['row.title ?? row.name', 'row.id']) await swap({ count: 0 }, reading(code), push);
+});
+
 test('a value that JSON would change is found at any position of a large list', async () => {
   for (const at of [0, 15, 16, 79, 80, 5999]) {
     for (const make of [() => -0, () => Number.NaN, () => undefined, () => new Set([1]), (list) => list[40], (list) => list[at].tags]) {

@@ -28,6 +28,8 @@ class Version:
     exclude: tuple[str, ...] = ()
     colors: str = "RED BLUE"
     count: int = 50
+    version: int = 1
+    code: str = ""
 
     def load(self) -> Any:
         """Loads the plugin with its own copy of the SDK. Earlier plugins stop working."""
@@ -47,7 +49,8 @@ class State:
     records: list = field(default_factory=list)
     by_key: dict = field(default_factory=dict)
     {self.fields}
-state = node.state(State(), exclude={self.exclude})
+state = node.state(State(), version={self.version}, exclude={self.exclude})
+{self.code}
 @node.on_init
 def init():
     for id in range({self.count}):
@@ -135,3 +138,33 @@ class Swaps(unittest.TestCase):
         before = Version(each="state.by_key[f'k{id}'] = it", record="Record(id, Color.RED)")
         with self.assertRaisesRegex(Exception, r"state.by_key\['k3'\].tags was Color.BLUE"):
             swap(before, replace(before, colors="RED"), lambda it: setattr(it.by_key["k3"], "tags", type(it.by_key["k3"].tags).BLUE))
+
+    def test_a_conversion_that_omits_a_field_is_a_loss_if_the_json_does_not_show_that(self) -> None:
+        before = Version(fields="current: object = None; total: int = 0", count=300)
+
+        def omitting(name: str) -> Version:
+            result = f"{{key: it for key, it in old.items() if key != {name!r}}}"
+            return replace(before, version=2, code=f"node.on_convert(lambda old, version: {result} if version == 1 else None)")
+
+        def share(state: Any) -> None:
+            state.current, state.total = state.records, 7
+
+        with self.assertRaisesRegex(Exception, "loss: state.current is reset"):
+            swap(before, omitting("current"), share)
+        # Nothing is lost here, and the host sees the second reset.
+        swap(before, omitting("current"))
+        swap(before, omitting("total"), share)
+
+    def test_a_renamed_key_of_a_literal_is_a_loss_if_the_code_reads_only_its_new_name(self) -> None:
+        before = Version(record="{'id': id, 'name': str(id)}", count=0)
+
+        def reading(code: str) -> Version:
+            return replace(before, record="{'id': id, 'title': str(id)}", code=f"def show(row): return {code}")
+
+        def add(state: Any) -> None:
+            state.records.append({"id": 1, "name": "one"})
+
+        with self.assertRaisesRegex(Exception, r"loss: state.records.*\['name'\] is no longer a key"):
+            swap(before, reading("row['title']"), add)
+        for code in ["row.get('title', row.get('name'))", "row['id']"]:
+            swap(before, reading(code), add)

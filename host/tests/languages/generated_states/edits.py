@@ -144,10 +144,11 @@ def edit(language, seed):
     # Only the initial state can vouch for a literal.
     is_guess = old["form"] == "literal" and old["place"] == "handler"
     is_blank = change == "add" and added in ("number", "list", "set", "int keys", "text keys", "optional")
-    may_warn = (is_guess and not is_blank) or (change == "add" and not has_initial_value)
+    may_warn = (is_guess and not is_blank and change != "rename") or (change == "add" and not has_initial_value)
+    must_swap = must_swap or (is_guess and change != "rename")
     source = js_source if language == "js" else python_source
     label = f"seed {seed}: {change} ({added}) in {old}"
-    return {"label": label, "sources": [source(**old), source(**new)], "must_swap": must_swap or is_guess, "may_warn": may_warn}
+    return {"label": label, "sources": [source(**old), source(**new)], "must_swap": must_swap, "may_warn": may_warn}
 
 
 CLIENT_DATA = {
