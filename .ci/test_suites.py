@@ -53,7 +53,7 @@ class Selection(unittest.TestCase):
         return {name for name, decision in decisions.items() if decision.runs and "changed" in decision.reason}
 
     def test_a_change_to_an_sdk_selects_the_suites_that_use_it(self):
-        self.assertEqual(self.due_after("guest-sdk/go/node.go", "changed"), {"go", "go-workers"})
+        self.assertEqual(self.due_after("guest-sdk/go/node.go", "changed"), {"go", "go-workers", "swap-edits"})
         self.assertEqual(self.due_after("guest-sdk/c/glomers.c", "changed"), {"c", "cpp"})
 
     def test_the_guide_selects_only_the_suites_that_run_its_code(self) -> None:

@@ -70,6 +70,7 @@ mod state_edits;
 mod state_loads;
 mod support;
 mod swap_docs;
+mod swap_edits;
 mod swap_sweep;
 mod swaps;
 mod unhandled;

@@ -19,6 +19,9 @@ const CARGO_TESTS: [&str; 8] = [
     "harness::a_listed_test_can_compile_with_cargo",
 ];
 
+/// The suites whose inputs include the support of each language that their tests declare.
+const MULTILINGUAL_SUITES: [&str; 1] = ["swap-edits"];
+
 /// Whether this process also runs ignored tests.
 pub fn runs_second_tier() -> bool {
     env::args_os().any(|argument| argument == "--ignored" || argument == "--include-ignored")
@@ -52,7 +55,9 @@ pub(crate) fn assert_second_tier(tool: &str) {
 /// Fails unless the running test is in a suite of this language, such as `go` or `go-programs`. Otherwise a change to the language's
 /// support would not select it.
 pub(crate) fn assert_suite_of(language: &str) {
-    let is_in_suite = suites().iter().any(|suite| suite.split('-').next() == Some(language));
+    let is_in_suite = suites().iter().any(|suite| {
+        suite.split('-').next() == Some(language) || MULTILINGUAL_SUITES.contains(&suite.as_str())
+    });
     assert!(is_in_suite, r#"this test needs {language}; mark it with #[ignore = "suite: {language}"]"#);
 }
 
