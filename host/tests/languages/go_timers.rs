@@ -179,11 +179,12 @@ fn with_an_unknown_runtime_the_node_polls() {
 
 #[test]
 #[ignore = "suite: go"]
-fn the_old_version_handles_a_request_that_crashed_after_a_sleep() {
+fn a_crash_after_a_sleep_fails_its_request_and_is_rolled_back() {
     with_language("go", |language| {
         let mut node = on_probation(language, "nap");
         node.run_until(10_000);
-        assert_eq!(node.sent_to("c1").last(), Some(&json!({"type": "ok", "in_reply_to": 3})));
+        // The editions set other timers, so the old one cannot replay the events.
+        assert_eq!(node.sent_to("c1").last().unwrap()["code"], 13);
         assert!(node.node.degradation().is_none());
     });
 }

@@ -177,8 +177,7 @@ impl Handler for Flood {
 impl Migrate for Flood {
     const VERSION: u32 = 1;
 
-    /// Converts the state of `broadcast`. If that state has no topology, as after a restart, all other nodes
-    /// become neighbours.
+    /// Converts the state of `broadcast`. If that state has no topology, all other nodes become neighbours.
     fn convert(context: &Context, version: u32, saved: &str) -> Result<Self> {
         #[derive(Deserialize)]
         #[serde(deny_unknown_fields)]

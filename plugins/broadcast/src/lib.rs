@@ -35,6 +35,9 @@ use serde_json::value::RawValue;
 /// total, and no value hits the worst case at every step.
 const DEFAULT_INTERVAL_MS: NonZeroU32 = NonZeroU32::new(100).unwrap();
 
+/// The disk key under which `broadcast-flood` stores its neighbours too.
+const NEIGHBOURS: &str = "neighbours";
+
 #[derive(Serialize, Deserialize)]
 struct Broadcast {
     /// The values, a set that only grows.
@@ -70,13 +73,20 @@ impl Handler for Broadcast {
     }
 
     fn start(node: &Node<Self>) {
+        if node.state().replication.neighbours.is_none() {
+            // The topology is only advisory, so the node also starts if it cannot read it.
+            node.state().replication.neighbours = node.disk().read(NEIGHBOURS).unwrap_or_default();
+        }
         hub::start(node);
     }
 
     async fn handle(node: Node<Self>, request: Request, origin: Origin) -> Result<Option<Response>> {
         Ok(match request {
             Request::Topology {} => {
-                node.state().replication.neighbours = neighbours_in(origin.body(), node.id());
+                if let Some(neighbours) = neighbours_in(origin.body(), node.id()) {
+                    node.disk().write(NEIGHBOURS, &neighbours)?;
+                    node.state().replication.neighbours = Some(neighbours);
+                }
                 Some(Response::TopologyOk)
             }
             Request::Broadcast { message } => {

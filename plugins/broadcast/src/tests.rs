@@ -62,6 +62,16 @@ fn a_node_keeps_only_its_own_entry_of_the_topology() {
 }
 
 #[test]
+fn the_topology_survives_a_restart() {
+    let mut cluster = cluster(2, 0);
+    cluster.request("n1", json!({"type": "topology", "topology": {"n1": ["n2"]}})).expect("topology_ok");
+    broadcast(&mut cluster, "n1", 7);
+    cluster.kill("n1");
+    cluster.restart("n1");
+    assert_eq!(json!(cluster.node("n1").state().replication.neighbours), json!(["n2"]));
+}
+
+#[test]
 fn a_value_reaches_every_node() {
     let mut cluster = cluster(5, 100);
     cluster.request("n3", json!({"type": "topology", "topology": {"n3": ["n1"]}})).expect("topology_ok");

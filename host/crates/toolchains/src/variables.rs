@@ -1,8 +1,8 @@
 //! Code shared by the Go and JavaScript builds. Both list a plugin's top-level variables, so that a hot swap
-//! (replacing the code of a running node) can warn when it resets one of them.
+//! (replacing the code of a running node) is refused if it would reset one of them.
 
-/// A user writes this marker in a comment to declare that a variable is only a cache. The host then does not
-/// warn when replacing a running plugin's code resets that variable.
+/// A user writes this marker in a comment to declare that a variable is only a cache. A hot swap may then
+/// reset that variable.
 const CACHE_MARK: &str = "glomers:cache";
 
 /// Whether the variable declared at `line` (1-based) of `source` is marked as a cache. [`CACHE_MARK`] may be

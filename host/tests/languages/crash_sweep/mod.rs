@@ -55,11 +55,7 @@ fn sweep(language: &Language, has_handover: bool) {
                     false => expected,
                 };
                 let Report { outcome, violations, log, .. } = scenario.run(&builds);
-                // Without `handover`, force needs a replay that leaves out handlers. Go's runtime does not always repeat its other events then.
-                let is_known_limit = language.name == "go"
-                    && !has_handover
-                    && (expected, outcome) == (Outcome::NeedsForce, Outcome::NeedsRestart);
-                if outcome != expected && !is_known_limit || !violations.is_empty() {
+                if outcome != expected || !violations.is_empty() {
                     failures.push(format!(
                         "{scenario:?}: {outcome:?}, expected {expected:?}; {violations:?}\n{log}"
                     ));

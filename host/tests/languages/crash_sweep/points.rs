@@ -34,15 +34,15 @@ pub enum Outcome {
 pub const POINTS: [(&str, &str, Outcome, Outcome); 32] = [
     // A handler reads, then does a compare-and-set, and retries after any error.
     ("cas", "request", Unnoticed, Unnoticed),
-    ("cas", "after-read", Unnoticed, Unnoticed),
-    ("cas", "after-cas", FailsRequests, FailsRequests),
+    ("cas", "after-read", Unnoticed, FailsRequests),
+    ("cas", "after-cas", Unnoticed, FailsRequests),
     // A handler replies, and leaves a task that calls the peer until that succeeds.
     ("relay", "request", Unnoticed, Unnoticed),
     ("relay", "before-call", Unnoticed, Unnoticed),
     ("relay", "after-call", Unnoticed, NeedsFile),
     // A handler calls the peer once.
     ("forward", "request", Unnoticed, Unnoticed),
-    ("forward", "after-call", FailsRequests, FailsRequests),
+    ("forward", "after-call", Unnoticed, FailsRequests),
     // A loop writes the head of a queue to the service, and then removes it.
     ("flush", "start", Refused, Refused),
     ("flush", "request", Unnoticed, Unnoticed),
@@ -63,30 +63,25 @@ pub const POINTS: [(&str, &str, Outcome, Outcome); 32] = [
     // A handler appends to the disk, and syncs it.
     ("sync", "request", Unnoticed, Unnoticed),
     ("sync", "before-sync", Unnoticed, Unnoticed),
-    ("sync", "after-sync", FailsRequests, FailsRequests),
+    ("sync", "after-sync", Unnoticed, FailsRequests),
     // A handler sleeps, and then sends to the peer.
     ("sleep", "request", Unnoticed, Unnoticed),
-    ("sleep", "after-sleep", Unnoticed, Unnoticed),
+    ("sleep", "after-sleep", Unnoticed, FailsRequests),
     // A handler gives up on a dead peer, and then calls the other one until it replies in time. The guest has its own timers for both.
     ("timeout", "request", Unnoticed, Unnoticed),
-    ("timeout", "after-expiry", FailsRequests, FailsRequests),
-    ("timeout", "after-call", FailsRequests, FailsRequests),
+    ("timeout", "after-expiry", Unnoticed, FailsRequests),
+    ("timeout", "after-call", Unnoticed, FailsRequests),
     // Under a lock, a handler debits one account, writes to the service, and credits another account.
     ("transfer", "request", Unnoticed, Unnoticed),
     ("transfer", "after-lock", Unnoticed, Unnoticed),
-    ("transfer", "after-write", FailsRequests, NeedsForce),
+    ("transfer", "after-write", Unnoticed, NeedsForce),
 ];
 
 /// The outcome without a replay for a plugin that lacks `handover`. It declines to save while a handler or its task waits.
 pub fn without_handover(scenario: Scenario, with_handover: Outcome) -> Outcome {
-    let Scenario { idiom, point, .. } = scenario;
-    match (idiom, with_handover) {
-        // The host cannot see whether the handler has changed the state.
-        (_, FailsRequests) => NeedsForce,
-        // The handler has replied, so it cannot be left out, and its task does not end when its call fails.
-        ("relay", NeedsFile) => NeedsRestart,
-        // The loop has sent a waiting handler's entry, so the events cannot be replayed without that handler.
-        ("replicate", NeedsForce) if point != "after-sleep" => NeedsRestart,
+    match (scenario.idiom, with_handover) {
+        // A handler, or the task that it has started, never ends.
+        (_, FailsRequests) | ("relay", NeedsFile) | ("replicate" | "transfer", NeedsForce) => NeedsRestart,
         _ => with_handover,
     }
 }

@@ -153,6 +153,8 @@ impl Run {
 
     fn check_state(&mut self, outcome: Outcome) {
         let read = self.rig.request("c1", "read");
+        // A swap that still waits may hold the request.
+        self.rig.wait_ms(if outcome == Outcome::NeedsRestart { 4000 } else { 0 });
         // A Go loop that crashes after `time.Sleep` is due in every later event, so that node cannot show its state.
         if outcome == Outcome::NeedsRestart && self.rig.has_crash_error(read) {
             return;

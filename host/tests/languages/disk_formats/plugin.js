@@ -4,7 +4,7 @@ import { disk, node, sleep } from 'glomers';
 const GENERATION = 0;
 
 const state = node.state({ values: new Map(), length: 0 });
-const cache = new Map();
+const cache = new Map(); // glomers:cache
 const is = (name, value) => node.settings.get(name) === value;
 const changes = (change) => GENERATION > 0 && is('change', change);
 const edits = (edit) => GENERATION > 0 && is('edit', edit);

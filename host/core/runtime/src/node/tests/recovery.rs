@@ -73,8 +73,7 @@ fn a_handler_that_has_written_is_abandoned_only_with_the_override() {
     assert_eq!(cluster.ask(json!({"type": "add"}))["type"], "ok");
     cluster.expect_refusal('C', "may show only half of it");
     cluster.expect_forced('C');
-    let state = cluster.ask(json!({"type": "read"}));
-    assert!(state["count"] == 2 && state["sum"] != 0, "force accepts the half update: {state}");
+    assert!(cluster.ask(json!({"type": "read"})).is_null(), "force accepts the half update, and its lock");
     assert_eq!(cluster.deposits.values().sum::<u64>(), 2);
 }
 

@@ -39,7 +39,7 @@ pub(super) fn describe<E: Environment>(
     let (running, hidden) = (runner.plugin.clone(), unread.into_iter().map(|key| (key.clone(), None)));
     let is_shown = states.is_some_and(|(before, _)| {
         let without = trial::recover_with(runner, &running, hidden.collect());
-        without.is_none_or(|without| !lost(before, &without).is_empty())
+        without.is_none_or(|it| !lost(before, &it).is_empty() || !lost(&it, before).is_empty())
     });
     (!is_shown && !is_converted)
         .then(|| format!("{keys}, and would lose their data unless it reads them on demand"))
