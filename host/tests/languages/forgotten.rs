@@ -53,3 +53,27 @@ fn a_refusal_names_the_variable_that_a_loop_sends() {
         node.expect_refusal(&plugin, "`lostSeen` (plugin.js:4)");
     });
 }
+
+#[test]
+#[ignore = "suite: js"]
+fn a_swap_waits_only_for_a_variable_that_a_task_resets() {
+    with_language("js", |language| {
+        for (reset, is_swapped) in [("isBusy = false", true), ("", false)] {
+            let source = format!(
+                "import {{ node, sleep }} from 'glomers';
+                node.state({{ total: 0 }});
+                let isBusy = false;
+                node.onStart(async () => {{ for (;;) {{ await sleep(500); {reset} }} }});
+                node.on('work', () => {{ isBusy = true; return {{ type: 'work_ok' }}; }});"
+            );
+            let plugin = load_text(language, &source);
+            let mut node: Driver = Driver::started(&plugin, &[]);
+            node.ask("work");
+            let asked_ns = node.world().now_ns;
+            match node.try_swap(&plugin, false) {
+                Ok(()) => assert!(is_swapped && node.world().now_ns > asked_ns),
+                Err(reason) => assert!(!is_swapped && reason.contains("would reset `isBusy`"), "{reason}"),
+            }
+        }
+    });
+}

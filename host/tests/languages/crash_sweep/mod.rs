@@ -10,7 +10,7 @@ mod scenario;
 use glomers_toolchains::Language;
 
 use self::builds::Builds;
-use self::points::{Outcome, POINTS, without_handover};
+use self::points::{POINTS, without_handover};
 use self::rig::Rig;
 use self::scenario::{Report, Scenario};
 

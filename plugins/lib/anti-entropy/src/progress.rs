@@ -21,8 +21,9 @@ pub(crate) struct Progress {
     pub settled: u64,
     /// The changes before this position have been sent, but may not have arrived.
     pub sent: u64,
-    /// When the wait for the next acknowledgement began, or `None` if none is outstanding.
-    #[serde(alias = "waiting_since")]
+    /// When the wait for the next acknowledgement began, or `None` if none is outstanding. The `~`
+    /// allows the start hook's [`skip`](Self::skip) to clear it in a swap.
+    #[serde(rename = "~unacked_since", alias = "unacked_since", alias = "waiting_since")]
     pub unacked_since: Option<u64>,
 }
 

@@ -112,6 +112,7 @@ fn describe(work: &LostWork, names: &str) -> String {
             format!("{lost}, which has yet to send {} to {}", quote(&without_id(body)), quote(dest))
         }
         LostWork::Change(path) => format!("{lost}, which has yet to change {}", place(path)),
+        LostWork::Variable => format!("{lost}, which may have yet to reset a top-level variable"),
         LostWork::Erasure(path) => format!("would erase {} soon after a swap", place(path)),
         LostWork::Tasks | LostWork::EndlessTasks => lost,
     }

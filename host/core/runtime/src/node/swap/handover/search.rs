@@ -12,7 +12,7 @@ use crate::guest::{Saved, Trap};
 use crate::node::runner::Runner;
 use crate::node::runner::background::Background;
 use crate::node::swap::lost_work::forecast::Changes;
-use crate::node::swap::lost_work::{self, Comparison};
+use crate::node::swap::lost_work::{self, Comparison, Outlook};
 use crate::node::swap::obstacle::Obstacle;
 use crate::node::swap::refusal::{Data, Loss, Refusal, Stop};
 use crate::node::swap::{polls, saving};
@@ -125,9 +125,18 @@ impl Search {
         let tasks = name_unfinished(&plan.survey.work);
         let mut losses = Vec::from_iter(self.work(plan)?.into_iter().map(|it| Loss::Work(it, tasks.clone())));
         losses.extend(self.found.comparison.lacks_copy.then(|| Loss::Unchecked(NO_COPY.to_owned())));
-        let reset = successor.variables.as_ref().and_then(|new| {
-            variables::losses(self.toolchain, &self.found.variables, new, || successor.new_fields())
-        });
+        let reset_in = |old: &str| {
+            variables::losses(self.toolchain, old, successor.variables.as_ref()?, || successor.new_fields())
+        };
+        let reset = reset_in(&self.found.variables);
+        // A busy flag or a batch returns to its first value, so the swap waits for that.
+        if let Some(Outlook { report, finding }) = &self.found.comparison.variables
+            && reset.is_some()
+            && !plan.is_overdue
+            && report.as_deref().and_then(reset_in).is_none()
+        {
+            return Err(Refusal::Busy(Obstacle::Lost(Box::new(finding.clone()))));
+        }
         losses.extend(reset.map(|text| Loss::Data(Data::Variables, text)));
         Ok(losses)
     }
@@ -160,8 +169,9 @@ fn find<E: Environment>(runner: &mut Runner<E>, plan: &Plan, saved: &Saved) -> R
         // reloaded copy would never reach the job, although the state has all of its data.
         runner.core().uses_replies = runner.core().calls.has_waiting_jobs();
         let (work, earlier) = (plan.survey.work.clone(), plan.finding.as_deref());
+        let has_changed = variables::has_changed(&found.variables);
         found.comparison =
-            lost_work::compare_copies(runner, &plan.plugin, saved, work, plan.crashed, earlier);
+            lost_work::compare_copies(runner, &plan.plugin, saved, work, plan.crashed, earlier, has_changed);
         runner.core().uses_replies = false;
     }
     found.failure = runner.failure().or(found.failure);

@@ -85,7 +85,15 @@ fn parse(report: &str) -> Vec<Variable> {
     variables
 }
 
+pub(super) fn has_changed(report: &str) -> bool {
+    parse(report).iter().any(Variable::has_changed)
+}
+
 impl Variable {
+    fn has_changed(&self) -> bool {
+        self.started.as_ref().is_some_and(|started| *started != self.now)
+    }
+
     fn is(&self, other: &Variable) -> bool {
         (&self.name, &self.file) == (&other.name, &other.file)
     }
@@ -118,7 +126,7 @@ fn describe(old: &str, new: &str, new_fields: impl Fn() -> Vec<String>) -> Optio
                 .then_some(old.line)
         }
     };
-    let changed = old.iter().filter(|old| old.started.as_ref().is_some_and(|started| *started != old.now));
+    let changed = old.iter().filter(|old| old.has_changed());
     let names =
         Vec::from_iter(changed.filter_map(|it| Some(format!("`{}` ({}:{})", it.name, it.file, reset(it)?))));
     (!names.is_empty()).then(|| {

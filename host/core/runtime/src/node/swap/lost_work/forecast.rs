@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::traffic::Traffic;
 use crate::guest::{Plugin, Saved, Trap, Work};
-use crate::node::calls::Due;
+use crate::node::calls::{Due, is_service};
 use crate::node::core::VirtualWorld;
 use crate::node::runner::Runner;
 use crate::node::runner::copies::{Instance, NoCopy, snapshot};
@@ -47,6 +47,8 @@ pub struct Change {
 pub struct Forecast {
     pub traffic: Traffic,
     pub changes: Changes,
+    /// The copy's last report of its variables, if that was requested.
+    pub variables: Option<String>,
     /// The copy's tasks at the start, after [`SHORT_STEPS`], and after [`STEPS`].
     pub tasks: [Counts; 3],
     /// The names of the tasks that have waited for a call.
@@ -81,6 +83,11 @@ impl Forecast {
 
     pub fn is_complete(&self) -> bool {
         !self.has_trapped && self.step >= STEPS
+    }
+
+    /// Whether a task has stopped at a call to a service, which would have replied.
+    pub fn has_called_service(&self) -> bool {
+        self.unanswered.iter().any(|name| is_service(name))
     }
 
     /// Describes, for the log, the work that this forecast could not observe.
@@ -192,6 +199,7 @@ pub fn forecast_running<E: Environment>(
     runner: &mut Runner<E>,
     saved: &Saved,
     world: VirtualWorld,
+    with_variables: bool,
 ) -> Result<Forecast, NoCopy> {
     let plugin = runner.plugin.clone();
     runner.core().state_bytes = saved.bytes.len();
@@ -201,7 +209,9 @@ pub fn forecast_running<E: Environment>(
         copy.host().core.send_withheld();
         copy.host().core.remove_barrier();
         forecast.run_until(copy, STEPS);
-        Forecast { changes: forecast.changes_now(copy, saved).unwrap_or_default(), ..forecast }
+        let changes = forecast.changes_now(copy, saved).unwrap_or_default();
+        let variables = (with_variables && !forecast.has_trapped).then(|| copy.variables().ok()?).flatten();
+        Forecast { changes, variables, ..forecast }
     })
 }
 

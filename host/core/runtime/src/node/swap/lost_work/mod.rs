@@ -39,6 +39,16 @@ pub(super) struct Comparison {
     pub unchecked: Option<String>,
     /// Whether the node has no means to copy the guest, so that only its task list was examined.
     pub lacks_copy: bool,
+    pub variables: Option<Outlook>,
+}
+
+/// What will become of the running guest's changed variables.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Outlook {
+    /// The running copy's last report, unless the copy has stopped at a call to a service.
+    pub report: Option<String>,
+    /// The finding to wait for, if the variables may return to their first values.
+    pub finding: Finding,
 }
 
 /// The tasks that have crashed in the running instance. It still lists them.
@@ -75,6 +85,7 @@ pub(super) fn compare_copies<E: Environment>(
     mut work: Vec<Work>,
     crashed: Crashed,
     earlier: Option<&Finding>,
+    with_variables: bool,
 ) -> Comparison {
     let (outgoing, world) = (runner.plugin.clone(), runner.core().present());
     // Ignore the handlers whose requests have failed. They block the swap only if they have effects in the
@@ -88,7 +99,8 @@ pub(super) fn compare_copies<E: Environment>(
     // A plugin without `handover` may have hidden work: it does not list its runtime's timers, and its
     // `load` may repeat the calls of `init`.
     let is_opaque = !outgoing.has_handover();
-    let copy = can_act(runner, work).then(|| forecast::forecast_running(runner, saved, world));
+    let copy =
+        can_act(runner, work).then(|| forecast::forecast_running(runner, saved, world, with_variables));
     let lacks_copy = matches!(copy, Some(Err(NoCopy::Impossible)));
     let unchecked =
         copy.as_ref().and_then(|copy| copy.as_ref().unwrap_or(&Forecast::of_work(&[], false)).unchecked());
@@ -119,7 +131,12 @@ pub(super) fn compare_copies<E: Environment>(
     let rest_ns = 10 * runner.core().environment.now_ns().saturating_sub(world.now_ns);
     let since_ns = runner.core().now_ns + rest_ns;
     let finding = finding.map(|finding| finding.valid_from(since_ns, earlier));
-    Comparison { finding, changes: running.forecast.changes, unchecked, lacks_copy }
+    let own = &running.forecast;
+    let variables = own.variables.clone().map(|report| Outlook {
+        report: Some(report).filter(|_| !own.has_called_service()),
+        finding: running.finding(LostWork::Variable, own, runner.core()).valid_from(since_ns, earlier),
+    });
+    Comparison { finding, changes: running.forecast.changes, unchecked, lacks_copy, variables }
 }
 
 /// Whether the guest, which has these tasks, can do anything without a further message.

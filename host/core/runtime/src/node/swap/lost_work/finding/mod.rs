@@ -55,6 +55,8 @@ pub enum LostWork {
     Change(String),
     /// Only the reloaded copy erases the value at this path.
     Erasure(String),
+    /// A top-level variable has changed, and the running copy may reset it.
+    Variable,
     /// Only the running copy has some tasks, whose effects are unknown.
     Tasks,
     /// Only the running copy has some tasks, which never end.
