@@ -150,7 +150,7 @@ fn a_field_that_load_forgets_is_refused_unless_it_is_declared() {
     let source = |field: &str| {
         format!(
             "import {{ node }} from 'glomers';
-            let balance = 100;
+            let balance = 100; // glomers:cache
             node.on('spend', () => ({{ type: 'spend_ok', balance: balance -= 30 }}));
             node.migrate({{ version: 1, save: () => ({{ '{field}': balance, at: performance.now() }}), load() {{}} }});"
         )

@@ -10,7 +10,7 @@ mod scenario;
 use glomers_toolchains::Language;
 
 use self::builds::Builds;
-use self::points::{POINTS, without_handover};
+use self::points::{Outcome, POINTS, without_handover};
 use self::rig::Rig;
 use self::scenario::{Report, Scenario};
 
@@ -55,7 +55,14 @@ fn sweep(language: &Language, has_handover: bool) {
                     false => expected,
                 };
                 let Report { outcome, violations, log, .. } = scenario.run(&builds);
-                if outcome != expected || !violations.is_empty() {
+                // Without `handover`, Go's runtime does not always repeat a recording that two versions have made. The rig
+                // cannot fork, so the next swap has no copy to check.
+                let is_known_limit = language.name == "go"
+                    && !has_handover
+                    && (expected, outcome) == (Outcome::Unnoticed, Outcome::NeedsForce)
+                    && log.contains("rolled back")
+                    && log.contains("from which to make a copy");
+                if outcome != expected && !is_known_limit || !violations.is_empty() {
                     failures.push(format!(
                         "{scenario:?}: {outcome:?}, expected {expected:?}; {violations:?}\n{log}"
                     ));

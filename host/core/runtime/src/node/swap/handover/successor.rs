@@ -37,7 +37,7 @@ pub(super) struct Successor<E> {
     /// Explains why `init` was skipped, if it was.
     pub skipped_init: Option<String>,
     source: Source,
-    has_sent: bool,
+    pub has_sent: bool,
 }
 
 /// What to restore if a successor is discarded.

@@ -36,6 +36,7 @@ struct Pair<'a> {
     saved: &'a Saved,
     started: &'a Saved,
     with_init: bool,
+    has_sent: bool,
 }
 
 pub(super) fn losses<E: Environment>(
@@ -62,7 +63,8 @@ pub(super) fn losses<E: Environment>(
         Some(started) if started == saved => {}
         Some(started) => {
             losses.extend(type_table::unread(&saved.bytes, &started.bytes).map(of_state));
-            let mut pair = Pair { plan, saved, started, with_init: startup.with_init };
+            let mut pair =
+                Pair { plan, saved, started, with_init: startup.with_init, has_sent: successor.has_sent };
             let converted = (saved.version != started.version).then(|| {
                 let world = runner.core().present();
                 let converted = runner.restored_state(&plan.plugin, saved, pair.with_init, world);
@@ -114,7 +116,7 @@ fn is_replica<E: Environment>(runner: &mut Runner<E>, plan: &Plan, successor: &S
 impl Pair<'_> {
     /// Describes what the second state lacks, unless all of that is harmless.
     fn difference<E: Environment>(&self, runner: &mut Runner<E>, search: &mut Search) -> Option<String> {
-        let Pair { plan, saved, started, with_init } = *self;
+        let Pair { plan, saved, started, with_init, .. } = *self;
         let Some(mut found) = self.missing(runner) else { return self.binary_difference(runner) };
         found.first()?;
         let (outgoing, world) = (runner.plugin.clone(), runner.core().present());
@@ -203,6 +205,12 @@ impl Pair<'_> {
             let has_advanced =
                 |path: &str| advanced.iter().flatten().any(|outer| diff::contains(outer, path));
             changes.retain(|it| !(it.is_replacement() && has_advanced(&it.path)));
+        }
+        // A start that sends may clear the flag or the deadline of that message, if both versions do.
+        if self.has_sent && changes.iter().any(|it| it.clears_mark) {
+            let outgoing = runner.plugin.clone();
+            let own = started_state(runner, &outgoing, saved).map(|it| lost_paths(saved, &it));
+            changes.retain(|it| !(it.clears_mark && own.as_ref().is_some_and(|own| own.contains(&it.path))));
         }
         // An entry has expired if an earlier start would keep it.
         if !changes.is_empty()
