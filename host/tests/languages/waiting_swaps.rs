@@ -40,7 +40,7 @@ fn dependent_jobs_keep_running(plugin: &Plugin) {
         let mut node = started(plugin, "ticking", flush_ms);
         assert!(!swaps_within(&mut node, plugin, 200_000));
         let ends_ms = [times_ms(&node, "end"), vec![node.now_ms()]].concat();
-        assert!(ends_ms.windows(2).all(|pair| pair[1] - pair[0] < 5500 + flush_ms), "{ends_ms:?}");
+        assert!(ends_ms.windows(2).all(|pair| pair[1] - pair[0] < 5500 + 2 * flush_ms), "{ends_ms:?}");
         assert!(node.log().contains("awaits no other job"));
     }
 }
@@ -81,6 +81,7 @@ fn is_cured(good: &Plugin, bad: &Plugin, requests: &[Value]) -> bool {
         );
     } else {
         assert!(node.node.degradation().is_some() && log.contains("has not finished"), "{requests:?}\n{log}");
+        node.node.take_swap().unwrap().unwrap_err();
         node.try_swap(good, true).unwrap();
     }
     is_cured
@@ -150,7 +151,7 @@ fn versions(language: &Language) -> [Plugin; 2] {
 fn check_panics(language: &Language) {
     let [good, bad] = versions(language);
     assert!(is_cured(&good, &bad, &[json!({"type": "sibling"})]));
-    assert!(is_cured(&good, &bad, &[json!({"type": "spawn"})]));
+    assert!(!is_cured(&good, &bad, &[json!({"type": "spawn"})]));
 }
 
 fn check(language: &Language) {

@@ -23,7 +23,7 @@ var (
 		Queues   [3][]*job
 	}
 	arrivals = [3]chan struct{}{make(chan struct{}, 1), make(chan struct{}, 1), make(chan struct{}, 1)}
-	passes   int
+	passes   int // glomers:cache
 	n        = glomers.NewNode()
 	kv       = glomers.NewLinKV(n)
 )

@@ -5,7 +5,7 @@ const VERSION = 'workers-version=A';
 
 let state = { accepted: 0, queues: [[], [], []] };
 const isBusy = [false, false, false];
-let passes = 0;
+let passes = 0; // glomers:cache
 
 const setting = (name) => node.settings.get(name);
 const note = (fields) => node.send(node.peers[0], { type: 'note', ...fields });

@@ -73,13 +73,19 @@ pub fn text_of(bytes: &[u8]) -> Option<&str> {
 /// Returns the parts of `before` that `after` lacks, and whether any value counts as moved to a new field. A
 /// field's default is no evidence of a move.
 pub fn compare(before: &str, after: &str, defaults: &Defaults<'_>) -> (Vec<Loss>, bool) {
-    let moves = Moves { defaults, has_any: Cell::new(false) };
+    let moves = Moves { defaults: Some(defaults), has_any: Cell::new(false) };
     (Comparison::of(before, after, 0, &moves), moves.has_any.get())
 }
 
 /// Returns the parts of `before` that `after` lacks, or `None` if either is not JSON.
 pub fn losses(before: &[u8], after: &[u8]) -> Option<Vec<Loss>> {
     Some(compare(text_of(before)?, text_of(after)?, &Defaults::new()).0)
+}
+
+/// Like [`losses`], but a value that has moved to another field counts too.
+pub fn differences(before: &[u8], after: &[u8]) -> Option<Vec<Loss>> {
+    let moves = Moves { defaults: None, has_any: Cell::new(false) };
+    Some(Comparison::of(text_of(before)?, text_of(after)?, 0, &moves))
 }
 
 pub fn lost(before: &Saved, after: &Saved) -> Vec<Loss> {
@@ -295,7 +301,8 @@ fn leaves(text: &str, depth: usize, keys: bool, visit: &mut dyn FnMut(u64)) {
 }
 
 struct Moves<'a> {
-    defaults: &'a Defaults<'a>,
+    /// `None` if no value may move.
+    defaults: Option<&'a Defaults<'a>>,
     has_any: Cell<bool>,
 }
 
@@ -315,11 +322,15 @@ impl<'a> Comparison<'a> {
             Comparison { losses: Vec::new(), displaced: Vec::new(), added: Vec::new(), moves };
         comparison.compare("", before, after, depth);
         let Comparison { mut losses, displaced, added, .. } = comparison;
+        let Some(defaults) = moves.defaults else {
+            losses.extend(displaced.into_iter().map(|(loss, _)| loss));
+            return losses;
+        };
         // How often each value is in the new fields, and how often it would be there anyway.
         let mut counts = FxHashMap::<u64, [usize; 2]>::default();
         for (key, value) in added.iter().filter(|_| !displaced.is_empty()) {
             leaves(value, depth, true, &mut |leaf| counts.entry(leaf).or_default()[0] += 1);
-            if let Some(default) = moves.defaults.get(key) {
+            if let Some(default) = defaults.get(key) {
                 leaves(default, depth, true, &mut |leaf| counts.entry(leaf).or_default()[1] += 1);
             }
         }

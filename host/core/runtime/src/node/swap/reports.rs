@@ -64,10 +64,16 @@ pub(super) fn refusal<E: Environment>(
     if swaps_later && !options.is_upgrade {
         reason += ". The node swaps when that has ended";
     }
+    if lost.contains(&Data::Disk) && runner.can_fork() && !options.is_upgrade {
+        reason += ". Replace the plugin's file before the node restarts, because a restart would run it";
+    }
     // Suggest force only on a real node. A simulated or embedded one has no flag or signal for it.
     match refusal {
         Refusal::Loses(_) if runner.can_fork() && options.is_upgrade => {
             reason += ". To swap anyway, pass --force"
+        }
+        Refusal::Loses(_) if runner.can_fork() && swaps_later => {
+            reason += ". To swap anyway, send SIGUSR2 to the node, which abandons that work"
         }
         Refusal::Loses(_) if runner.can_fork() => reason += ". To swap anyway, send SIGUSR2 to the node",
         Refusal::CannotSave(_) => {

@@ -14,16 +14,16 @@ use crate::node::core::Barrier;
 /// waiting for.
 pub(super) const HANDLER_WAIT_NS: u64 = 500_000_000;
 
-/// Jobs that end this soon after the barrier has given way were waiting for it, or need only a little more
-/// time.
-const QUICK_END_NS: u64 = 1_000_000_000;
+/// How much longer than the last jobs the next ones may take.
+const MARGIN_NS: u64 = 1_000_000_000;
 
 pub struct Admission {
     stage: Stage,
-    /// How long the barrier waits for open jobs. It doubles whenever longer jobs turn out to end, so that
+    /// How long the barrier waits for open jobs. It grows whenever longer jobs turn out to end, so that
     /// overlapping jobs of any length cannot starve a swap.
     patience_ns: u64,
-    has_doubled: bool,
+    /// By how much the last jobs outlasted the patience, unless that has been reset since.
+    overrun_ns: Option<u64>,
 }
 
 enum Stage {
@@ -85,7 +85,7 @@ impl Closed {
 
 impl Admission {
     pub fn new() -> Admission {
-        Admission { stage: Stage::Open { until_ns: 0 }, patience_ns: MAX_WAIT_NS, has_doubled: false }
+        Admission { stage: Stage::Open { until_ns: 0 }, patience_ns: MAX_WAIT_NS, overrun_ns: None }
     }
 
     /// Gives the open jobs a new period in which to end, from the next hold on. The patience does not grow
@@ -117,13 +117,15 @@ impl Admission {
         }
         if closed.is_suspended() {
             let needed_ns = now_ns.saturating_sub(closed.since_ns);
-            if needed_ns < self.patience_ns + QUICK_END_NS && !self.has_doubled {
-                self.patience_ns = (needed_ns + QUICK_END_NS / 10).max(MAX_WAIT_NS + QUICK_END_NS);
-                self.stage = Stage::Open { until_ns: now_ns + 3 * needed_ns };
+            let overrun_ns = needed_ns.saturating_sub(self.patience_ns);
+            // More patience does not shorten the overrun of a job that waits for a new one.
+            if self.overrun_ns.take().is_some_and(|earlier_ns| overrun_ns + MARGIN_NS / 2 > earlier_ns) {
+                (self.stage, self.patience_ns) =
+                    (Stage::Open { until_ns: now_ns + 3 * needed_ns }, MAX_WAIT_NS);
                 return Decision::Open;
             }
-            (*closed, self.patience_ns) = (Closed::new(facts), self.patience_ns.saturating_mul(2));
-            self.has_doubled = true;
+            self.patience_ns = (needed_ns + MARGIN_NS).min(self.patience_ns.saturating_mul(2));
+            (*closed, self.overrun_ns) = (Closed::new(facts), Some(overrun_ns));
         }
         let closed_for_ns = now_ns.saturating_sub(closed.since_ns);
         if oldest_job.is_some() && closed_for_ns >= self.patience_ns {

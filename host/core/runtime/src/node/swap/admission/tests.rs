@@ -33,6 +33,20 @@ fn a_long_job_suspends_the_barrier_and_its_end_doubles_the_patience() {
 }
 
 #[test]
+fn the_patience_returns_to_its_first_value_if_more_does_not_help() {
+    assert_decisions(&[
+        (0, Some(1), Dependent::None, CLOSE),
+        (4000, Some(1), Dependent::None, admit(4001)),
+        (4200, Some(4100), Dependent::None, CLOSE),
+        (9399, Some(4100), Dependent::None, CLOSE),
+        (9400, Some(4100), Dependent::None, admit(9401)),
+        (9600, Some(9500), Dependent::None, Decision::Open),
+        (25_800, Some(25_700), Dependent::None, CLOSE),
+        (29_800, Some(25_700), Dependent::None, admit(29_801)),
+    ]);
+}
+
+#[test]
 fn awaited_work_gets_the_jobs_that_it_may_need() {
     assert_decisions(&[
         (0, Some(1), Dependent::None, CLOSE),

@@ -11,7 +11,7 @@ use crate::node::calls::{Due, is_service};
 use crate::node::core::VirtualWorld;
 use crate::node::runner::Runner;
 use crate::node::runner::copies::{Instance, NoCopy, snapshot};
-use crate::node::swap::diff::{container, is_permutation, losses};
+use crate::node::swap::diff::{container, differences, is_permutation};
 use crate::node::task_names::{Counts, count_tasks, summarize};
 use crate::node::{Environment, Event};
 
@@ -222,7 +222,7 @@ pub fn changes(before: &Saved, after: &Saved) -> Changes {
     if before == after {
         return changes;
     }
-    let Some((lost, gained)) = losses(before, after).zip(losses(after, before)) else {
+    let Some((lost, gained)) = differences(before, after).zip(differences(after, before)) else {
         return (!is_permutation(before, after)).then(Default::default).into_iter().collect();
     };
     for loss in lost {
@@ -237,4 +237,25 @@ pub fn changes(before: &Saved, after: &Saved) -> Changes {
         changes.entry(map.map_or(path, |(map, _)| map).to_owned()).or_default();
     }
     changes
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Saved, changes};
+
+    #[test]
+    fn a_value_that_moves_to_another_field_is_a_change() {
+        for (before, after, paths) in [
+            (r#"{"queue":[7],"done":[]}"#, r#"{"queue":[],"done":[7]}"#, ".done .queue"),
+            (
+                r#"{"held":{"a":1,"b":2},"done":{"c":3}}"#,
+                r#"{"held":{"b":2},"done":{"a":1,"c":3}}"#,
+                ".done .held.a",
+            ),
+            (r#"{"set":[1,2],"none":null}"#, r#"{"set":[2,1],"none":[]}"#, ""),
+        ] {
+            let [before, after] = [before, after].map(|it| Saved { version: 1, bytes: it.into() });
+            assert_eq!(Vec::from_iter(changes(&before, &after).into_keys()).join(" "), paths);
+        }
+    }
 }
