@@ -4,7 +4,7 @@ import { disk, linKv, node, sleep } from 'glomers';
 const VERSION = 'workers-version=A';
 
 let state = { accepted: 0, queues: [[], [], []] };
-const isBusy = [false, false, false];
+const isBusy = [false, false, false]; // glomers:cache
 let passes = 0; // glomers:cache
 
 const setting = (name) => node.settings.get(name);
