@@ -13,6 +13,9 @@ pub type BackgroundTask<'a> = &'a mut dyn FnMut() -> Vec<u8>;
 /// Lets the guests in a copy check their time limits. A signal handler may call it.
 pub type Tick = Box<dyn Fn() + Send + Sync>;
 
+/// A copy, or why the system has not started it.
+type Spawned = Result<Box<dyn Child>, String>;
+
 /// Why a copy has returned nothing.
 #[derive(Debug)]
 pub enum CopyError {
@@ -28,7 +31,7 @@ pub struct Subprocess {
     /// Runs a task in a copy, for at most the given CPU time. Returns its output, or why there is none.
     pub run: fn(Task<'_>, Duration) -> Result<Vec<u8>, CopyError>,
     /// Makes a copy for a task that may take the given wall time. The copy calls the tick every 20 ms.
-    pub spawn: fn(BackgroundTask<'_>, Tick, Duration) -> Result<Box<dyn Child>, String>,
+    pub spawn: fn(BackgroundTask<'_>, Tick, Duration) -> Spawned,
     /// Runs a task on another thread of this process, or drops it.
     pub thread: fn(Box<dyn FnOnce() + Send>),
 }
