@@ -40,7 +40,9 @@ func number(name string) int {
 
 func sleep(ms int) { time.Sleep(time.Duration(ms) * time.Millisecond) }
 
-func note(key string, value any) { _ = n.Send(n.Peers()[0], map[string]any{"type": "note", key: value}) }
+func note(key string, value any) {
+	_ = n.Send(n.Peers()[0], map[string]any{"type": "note", key: value})
+}
 
 func written() (labels []string) {
 	_, _ = n.Disk().Read("labels", &labels)
