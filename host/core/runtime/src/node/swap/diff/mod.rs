@@ -4,6 +4,10 @@
 //! `null`, `[]` and `{}` are alike, because languages disagree about empty containers. Numbers are compared
 //! as they are written, so that rounding is visible.
 
+mod digest;
+#[cfg(test)]
+mod tests;
+
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -13,6 +17,7 @@ use glomers_protocol::quote;
 use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
 use serde_json::value::RawValue;
 
+use self::digest::{Shape, canonical, digest};
 use crate::guest::Saved;
 
 /// The prefix that marks a field's name as changing on purpose. Such a field is not compared.
@@ -71,7 +76,7 @@ pub fn text_of(bytes: &[u8]) -> Option<&str> {
 }
 
 /// Returns the parts of `before` that `after` lacks, and whether any value counts as moved to a new field. A
-/// field's default is no evidence of a move.
+/// field's default is no evidence of a move. Both texts must be valid JSON.
 pub fn compare(before: &str, after: &str, defaults: &Defaults<'_>) -> (Vec<Loss>, bool) {
     let moves = Moves { defaults: Some(defaults), has_any: Cell::new(false) };
     (Comparison::of(before, after, 0, &moves), moves.has_any.get())
@@ -202,68 +207,6 @@ impl<'a> Json<'a> {
     }
 }
 
-/// Normalizes a scalar, so that `7`, `7.0` and `"7"` compare as equal.
-fn canonical(scalar: &str) -> String {
-    if scalar.starts_with('"') {
-        return serde_json::from_str(scalar).unwrap_or_else(|_| scalar.to_owned());
-    }
-    match scalar.parse::<f64>() {
-        Ok(0.0) => "0".to_owned(),
-        Ok(float) if scalar.contains(['.', 'e', 'E']) && float.fract() == 0.0 => format!("{float:.0}"),
-        Ok(float) if scalar.contains(['.', 'e', 'E']) => float.to_string(),
-        _ => scalar.to_owned(),
-    }
-}
-
-/// The union of the object keys in a set of JSON values, at each level of nesting.
-#[derive(Default)]
-struct Shape {
-    fields: FxHashMap<String, Shape>,
-    elements: Option<Box<Shape>>,
-}
-
-impl Shape {
-    fn add(&mut self, text: &str, depth: usize) {
-        match Json::parse(text, depth) {
-            Json::Empty | Json::Scalar(_) => {}
-            Json::Array(items) => {
-                items.iter().for_each(|item| self.elements.get_or_insert_default().add(item, depth + 1))
-            }
-            Json::Object(fields) => {
-                fields
-                    .into_iter()
-                    .filter(|(key, _)| !key.starts_with(CHANGES))
-                    .for_each(|(key, value)| self.fields.entry(key).or_default().add(value, depth + 1));
-            }
-        }
-    }
-}
-
-/// A hash that is the same for equal values, whatever their order and spelling. It leaves out the keys that
-/// `shape` lacks.
-fn fingerprint(text: &str, depth: usize, shape: Option<&Shape>) -> blake3::Hash {
-    let (tag, mut parts): (u8, Vec<[u8; 32]>) = match Json::parse(text, depth) {
-        Json::Empty => (0, Vec::new()),
-        Json::Scalar(scalar) => return blake3::hash(canonical(scalar).as_bytes()),
-        Json::Array(items) => {
-            let shape = shape.and_then(|shape| shape.elements.as_deref());
-            (1, items.iter().map(|item| fingerprint(item, depth + 1, shape).into()).collect())
-        }
-        Json::Object(fields) => {
-            let field = |(key, value): (&String, &&str)| {
-                let shape = shape.map_or(Some(None), |shape| shape.fields.get(key).map(Some))?;
-                Some(
-                    blake3::keyed_hash(fingerprint(value, depth + 1, shape).as_bytes(), key.as_bytes())
-                        .into(),
-                )
-            };
-            (2, fields.iter().filter_map(field).collect())
-        }
-    };
-    parts.sort_unstable();
-    blake3::keyed_hash(&[if parts.is_empty() { 0 } else { tag }; 32], parts.as_flattened())
-}
-
 /// Pairs elements of `items` with elements of `others` that have the same fingerprint, and removes their
 /// indices from `unmatched` and `unused`.
 fn remove_pairs<'a, F: Eq + Hash>(
@@ -281,12 +224,25 @@ fn remove_pairs<'a, F: Eq + Hash>(
     });
 }
 
+/// Maps the index of an element of `items` to that of an element of `others`, if no third has their fingerprint.
+fn only_twins<'a>(
+    (items, unmatched): (&[&'a str], &[usize]),
+    (others, unused): (&[&'a str], &BTreeSet<usize>),
+    fingerprint: impl Fn(&'a str) -> u64,
+) -> FxHashMap<usize, usize> {
+    let mut groups = FxHashMap::<u64, [Vec<usize>; 2]>::default();
+    unmatched.iter().for_each(|index| groups.entry(fingerprint(items[*index])).or_default()[0].push(*index));
+    unused.iter().for_each(|index| groups.entry(fingerprint(others[*index])).or_default()[1].push(*index));
+    let pairs = groups.into_values().filter(|group| group.iter().all(|side| side.len() == 1));
+    pairs.map(|[item, other]| (item[0], other[0])).collect()
+}
+
 /// Calls `visit` with the hash of each scalar and empty container. With `keys`, it also gets the keys of
 /// objects.
 fn leaves(text: &str, depth: usize, keys: bool, visit: &mut dyn FnMut(u64)) {
     match Json::parse(text, depth) {
         Json::Empty => visit(0),
-        Json::Scalar(scalar) => visit(FxBuildHasher.hash_one(canonical(scalar))),
+        Json::Scalar(scalar) => visit(FxBuildHasher.hash_one(&*canonical(scalar))),
         Json::Array(items) => items.iter().for_each(|item| leaves(item, depth + 1, keys, visit)),
         Json::Object(fields) => {
             for (key, value) in fields {
@@ -348,7 +304,10 @@ impl<'a> Comparison<'a> {
     }
 
     fn compare(&mut self, path: &str, before: &'a str, after: &'a str, depth: usize) {
-        if before == after {
+        // A reordered value keeps its length, so most others cost no digest.
+        if before.len() == after.len()
+            && (before == after || digest(before, depth, None) == digest(after, depth, None))
+        {
             return;
         }
         let changed = |is_rounding| Loss {
@@ -415,23 +374,34 @@ impl<'a> Comparison<'a> {
         let mut unused: BTreeSet<usize> = (0..others.len()).filter(|index| !is_in_place(*index)).collect();
         // First pair the elements with identical text. That is cheap, and handles a reordered hash set.
         remove_pairs((items, &mut unmatched), (others, &mut unused), |text| text);
-        // Then pair by fingerprint. It ignores the keys that only the second array has, so elements that have
-        // gained a field still match.
-        let mut shape = Shape::default();
-        unmatched.iter().for_each(|index| shape.add(items[*index], depth + 1));
+        if unmatched.is_empty() {
+            return;
+        }
+        // Then pair by digest. It ignores the keys that only the second array has, so elements that have gained
+        // a field still match.
+        let mut shape = Shape::of(unmatched.iter().map(|index| items[*index]), depth + 1);
         remove_pairs((items, &mut unmatched), (others, &mut unused), |text| {
-            fingerprint(text, depth + 1, Some(&shape))
+            digest(text, depth + 1, Some(&shape))
         });
+        // An element that has lost or renamed a field is recognized by its other fields.
+        let has_lost_keys = shape.intersect(&Shape::of(unused.iter().map(|index| others[*index]), depth + 1));
+        let twins = match has_lost_keys {
+            true => only_twins((items, &unmatched), (others, &unused), |text| {
+                digest(text, depth + 1, Some(&shape))
+            }),
+            false => FxHashMap::default(),
+        };
+        twins.values().for_each(|other| _ = unused.remove(other));
         let mut budget = MAX_SEARCH;
         // An element that has changed in another way is usually at the same index.
         for index in unmatched {
-            let (item, path) = (items[index], format!("{path}[{index}]"));
-            let in_place = unused.contains(&index).then(|| losses_of(item, others[index]));
-            let is_searched = in_place.as_ref().is_none_or(|losses| !losses.is_empty());
+            let (item, path, twin) = (items[index], format!("{path}[{index}]"), twins.get(&index));
+            let in_place = twin.or(unused.get(&index)).map(|other| losses_of(item, others[*other]));
+            let is_searched = twin.is_none() && in_place.as_ref().is_none_or(|losses| !losses.is_empty());
             let limit = if is_searched && item.starts_with(['{', '[']) { budget } else { 0 };
             let candidates = unused.iter().copied().filter(|other| *other != index).take(limit);
             let found = candidates.inspect(|_| budget -= 1).find(|other| contains(item, others[*other]));
-            unused.remove(&found.unwrap_or(index));
+            unused.remove(twin.unwrap_or(&found.unwrap_or(index)));
             match (found, in_place) {
                 (Some(_), _) => {}
                 (None, Some(losses)) => self.losses.extend(
@@ -447,7 +417,7 @@ impl<'a> Comparison<'a> {
 pub fn is_blank(text: &str) -> bool {
     match text.strip_prefix(['[', '{']) {
         Some(members) => members.trim_start().len() == 1,
-        None => text == "null" || matches!(canonical(text).as_str(), "" | "0"),
+        None => text == "null" || matches!(&*canonical(text), "" | "0"),
     }
 }
 
@@ -464,106 +434,5 @@ fn dropped(path: String, value: &str) -> Loss {
         clears_mark: false,
         was_blank,
         has_twin: false,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::{Defaults, compare, losses};
-
-    fn lost(before: &str, after: &str) -> Vec<String> {
-        losses(before.as_bytes(), after.as_bytes()).unwrap().iter().map(ToString::to_string).collect()
-    }
-
-    #[test]
-    fn harmless_differences_lose_nothing() {
-        for (before, after) in [
-            (r#"{"a":1}"#, r#"{ "b": 2, "a": 1.0 }"#),
-            (r#"{"set":[1,2,3,3]}"#, r#"{"set":[3,1,3,2]}"#),
-            (r#"{"a":null,"b":[],"c":{}}"#, r#"{"a":[],"b":null,"c":{"new":0}}"#),
-            (r#"[{"id":1},{"id":2}]"#, r#"[{"id":2,"new":0},{"id":1,"new":0}]"#),
-            (r#"{"total":7}"#, r#"{"sum":7}"#),
-            (r#"{"~release":"1","a":[{"~at":1,"id":1}]}"#, r#"{"~release":"2","a":[{"id":1}]}"#),
-            (r#"{"release":"1"}"#, r#"{"~release":"2"}"#),
-            (r#"{"total":7}"#, r#"{"stats":{"total":7}}"#),
-            (r#"{"seen":[1,2]}"#, r#"{"seen":{"1":true,"2":true}}"#),
-            (r#"{"text":"\u00e9","big":1e21}"#, r#"{"text":"é","big":1000000000000000000000}"#),
-        ] {
-            assert_eq!(lost(before, after), [""; 0], "{before} to {after}");
-        }
-    }
-
-    #[test]
-    fn each_loss_is_named_by_its_path() {
-        for (before, after, loss) in [
-            (r#"{"total":7}"#, r#"{"sum":0}"#, "`total` is dropped (it holds 7)"),
-            (r#"{"a":{"b":1,"c":0}}"#, r#"{"a":{"b":1}}"#, "`a.c` is dropped (it holds 0)"),
-            (r#"{"n":7}"#, r#"{"n":0,"limit":7}"#, "`n` changes from 7 to 0"),
-            (r#"{"log":[1,1]}"#, r#"{"log":[1]}"#, "`log[1]` is dropped (it holds 1)"),
-            (r#"{"log":[1]}"#, r#"{"log":null}"#, "`log` changes from [1] to null"),
-            (r#"{"seen":{"1":{}}}"#, r#"{"seen":{}}"#, "`seen.1` is dropped (it holds {})"),
-            (r#"{"seen":{"1":{}}}"#, r#"{"known":{}}"#, r#"`seen` is dropped (it holds {"1":{}})"#),
-            (r#"[{"id":1,"v":5}]"#, r#"[{"id":1}]"#, "`[0].v` is dropped (it holds 5)"),
-            (
-                "9007199254740993",
-                "9007199254740992.0",
-                "the state changes from 9007199254740993 to 9007199254740992.0",
-            ),
-        ] {
-            assert_eq!(lost(before, after), [loss], "{before} to {after}");
-        }
-    }
-
-    #[test]
-    fn a_default_is_no_evidence_of_a_move() {
-        let defaults =
-            Defaults::from([("on".to_owned(), "true"), ("new".to_owned(), r#"{"sum":0,"limit":7}"#)]);
-        for (before, after, is_lost) in [
-            (r#"{"frozen":true}"#, r#"{"on":true}"#, true),
-            (r#"{"frozen":true}"#, r#"{"on":true,"locked":true}"#, false),
-            (r#"{"total":7}"#, r#"{"new":{"sum":0,"limit":7}}"#, true),
-            (r#"{"total":7}"#, r#"{"new":{"sum":7,"limit":7}}"#, false),
-        ] {
-            let (found, has_moved) = compare(before, after, &defaults);
-            assert_eq!((found.iter().any(|it| it.has_twin), has_moved), (is_lost, !is_lost), "{after}");
-        }
-    }
-
-    #[test]
-    fn a_field_can_be_added_to_a_large_set_of_records_but_none_can_change() {
-        let set = |ids: &mut dyn Iterator<Item = u32>, rest: &str| {
-            let records: Vec<_> =
-                ids.map(|id| format!(r#"{{"id":{id},"tags":[{{"n":{id}{rest}}}]{rest}}}"#)).collect();
-            format!("[{}]", records.join(","))
-        };
-        let before = set(&mut (0..3000), "");
-        let after = set(&mut (0..3000).rev(), r#","new":0"#);
-        assert_eq!(lost(&before, &after), [""; 0]);
-        assert_eq!(lost(&before, &after.replace(r#""n":1234,"#, r#""n":1,"#)).len(), 1);
-    }
-
-    #[test]
-    fn a_value_that_becomes_empty_or_zero_is_erased() {
-        for (before, after, is_erasure) in [
-            ("7", "0", true),
-            ("7", "null", true),
-            (r#""a""#, r#""""#, true),
-            ("[1]", "[]", true),
-            ("[1,2]", "[1]", true),
-            (r#"{"a":{}}"#, "{}", true),
-            ("7", "8", false),
-            ("0", "1", false),
-            ("null", "1", false),
-        ] {
-            let found = losses(before.as_bytes(), after.as_bytes()).unwrap();
-            assert!(matches!(&found[..], [loss] if loss.is_erasure == is_erasure), "{before} to {after}");
-        }
-    }
-
-    #[test]
-    fn deep_nesting_does_not_overflow_the_stack() {
-        let nested = |leaf: &str| "[".repeat(10_000) + leaf + &"]".repeat(10_000);
-        assert!(lost(&nested("1"), &nested("1")).is_empty());
-        assert_eq!(lost(&nested("1"), &nested("2")).len(), 1);
     }
 }
