@@ -1,7 +1,6 @@
 package glomers
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
@@ -127,7 +126,7 @@ func (d Disk) Batch() *DiskBatch { return &DiskBatch{} }
 
 // Write sets the value of a key. That a value has no form in JSON is told by [DiskBatch.WriteAll].
 func (b *DiskBatch) Write(key string, value any) {
-	text, err := json.Marshal(value)
+	text, err := marshal(value)
 	b.err = errors.Join(b.err, err)
 	b.changes = append(b.changes, diskChange{key, text})
 }

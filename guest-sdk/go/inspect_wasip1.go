@@ -1,7 +1,6 @@
 package glomers
 
 import (
-	"encoding/json"
 	"log/slog"
 	"unsafe"
 )
@@ -26,9 +25,9 @@ func (n *Node) shown() string {
 	}
 	text, err := unnoticed(func() ([]byte, error) {
 		if n.inspect == nil {
-			return json.Marshal(n.state)
+			return marshal(n.state)
 		}
-		return json.Marshal(n.inspect())
+		return marshal(n.inspect())
 	})
 	if err != nil {
 		slog.Error("the state cannot be inspected", "error", err)

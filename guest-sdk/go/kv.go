@@ -2,7 +2,6 @@ package glomers
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 )
 
@@ -108,7 +107,7 @@ func (kv *KV) CompareAndSwap(ctx context.Context, key string, from, to any, crea
 func encodeAll(values ...any) ([]string, error) {
 	texts := make([]string, len(values))
 	for i, value := range values {
-		text, err := json.Marshal(value)
+		text, err := marshal(value)
 		if err != nil {
 			return nil, err
 		}

@@ -97,7 +97,7 @@ func (m *Message) Expired() bool {
 // RPCError returns the error that the body reports, or nil.
 func (m *Message) RPCError() *RPCError {
 	var body MessageBody
-	if err := json.Unmarshal(m.Body, &body); err != nil {
+	if err := unmarshal(m.Body, &body); err != nil {
 		return NewRPCError(Crash, err.Error())
 	}
 	if body.Type != "error" {
@@ -172,15 +172,8 @@ func stringEnd(text []byte, start int) int {
 
 // stringAt reads the string that text begins with, if it does.
 func stringAt(text []byte) (value string, ok bool) {
-	if len(text) == 0 || text[0] != '"' {
-		return "", false
-	}
-	if content, _, ok := cutPlainString(text); ok {
-		return string(content), true
-	}
-	var decoded string // escapes to the heap
-	err := json.Unmarshal(text[:stringEnd(text, 0)], &decoded)
-	return decoded, err == nil
+	content, ok := (&cursor{text: text}).string()
+	return string(content), ok
 }
 
 // valid turns a text into UTF-8, since the host ends a node that sends anything else. Go's strings may hold any bytes, and

@@ -11,11 +11,8 @@ var useNumber bool
 // of a float64. It applies to [Message.Decode], the key-value services, the disk and migration. Call it before [Node.Run].
 func UseNumber() { useNumber = true }
 
-// unmarshal is [json.Unmarshal], subject to [UseNumber].
-func unmarshal(text []byte, v any) error {
-	if decodePlain(text, v) {
-		return nil
-	}
+// unmarshalGenerally is [json.Unmarshal], subject to [UseNumber].
+func unmarshalGenerally(text []byte, v any) error {
 	// A decoder would accept trailing data, so invalid text is left to json.Unmarshal.
 	if !useNumber || !json.Valid(text) {
 		return json.Unmarshal(text, v)

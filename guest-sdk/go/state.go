@@ -48,7 +48,7 @@ func defaultsOf(state any) (initial defaults) {
 	// A MarshalJSON method may rely on what the handler of "init" creates.
 	defer func() { _ = recover() }()
 	initial.handles = handlesOf(state)
-	text, err := json.Marshal(state)
+	text, err := marshal(state)
 	if err != nil {
 		return initial
 	}
@@ -61,10 +61,11 @@ func defaultsOf(state any) (initial defaults) {
 
 // marshalState is json.Marshal, but fails if a successor would not read back the same state.
 func marshalState(state any, initial defaults) ([]byte, error) {
-	text, err := json.Marshal(state)
-	if err != nil || typeProblems(reflect.TypeOf(state), "state", false) != nil ||
-		newValueCheck(initial.prepared).checkValue(reflect.ValueOf(state), false) != nil {
-		return nil, refusalOf(state, initial, err)
+	written := writeJSON(state)
+	text := written.text
+	if written.err != nil || typeProblems(reflect.TypeOf(state), "state", false) != nil ||
+		(written.hasDoubt && newValueCheck(initial.prepared).checkValue(reflect.ValueOf(state), false) != nil) {
+		return nil, refusalOf(state, initial, written.err)
 	}
 	if _, ok := state.(json.Unmarshaler); ok {
 		return text, nil

@@ -230,9 +230,12 @@ func isEmptyJSON(text []byte) bool {
 
 // nameOfKey returns the member name that json.Marshal gives to a map key.
 func nameOfKey(key reflect.Value) string {
+	if key.Kind() == reflect.String {
+		return key.String()
+	}
 	marshaler, isMarshaler := key.Interface().(encoding.TextMarshaler)
 	switch {
-	case isMarshaler && key.Kind() != reflect.String:
+	case isMarshaler:
 		text, _ := marshaler.MarshalText() // Such a key was not saved.
 		return string(text)
 	case key.CanInt():
