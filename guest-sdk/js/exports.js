@@ -15,6 +15,7 @@ import { AWAITED, enter } from './owner.js';
 import { Promise, postponeJobs, resumeJobs, runJobs } from './promise.js';
 import './shapes.js';
 import { fire, pendingTimers } from './timers.js';
+import { decode, encode } from './utf8.js';
 import { recordVariables, reportVariables } from './variables.js';
 
 /** An error that nobody has caught is a defect of the plugin and ends the node. */
@@ -110,20 +111,40 @@ export const inspect = {
   },
 };
 
+/** @type {(saved: import('./migrate.js').Saved | null) => { version: number, bytes: Uint8Array } | null} */
+const toBytes = (saved) => saved && { version: saved.version, bytes: encode(saved.text) };
+
+/** @type {(saved: { version: number, bytes: Uint8Array }) => import('./migrate.js').Saved} */
+const fromBytes = ({ version, bytes }) => ({ version, text: decode(bytes) });
+
 export const migrate = {
   save() {
-    return mayRefuse(save);
+    return toBytes(mayRefuse(save));
   },
 
   load(context, saved) {
     connectToHost();
-    begin(() => resume(context, saved));
+    begin(() => resume(context, fromBytes(saved)));
+  },
+};
+
+export const strings = {
+  snapshot() {
+    return mayRefuse(snapshot);
+  },
+
+  restore(saved) {
+    resumeJobs();
+    recordVariables('prepared');
+    const result = mayRefuse(() => restore(saved));
+    if (typeof result?.then === 'function') begin(() => result);
+    recordVariables('restored');
   },
 };
 
 export const handover = {
   snapshot() {
-    return mayRefuse(snapshot);
+    return toBytes(strings.snapshot());
   },
 
   pending() {
@@ -139,11 +160,7 @@ export const handover = {
   },
 
   restore(saved) {
-    resumeJobs();
-    recordVariables('prepared');
-    const result = mayRefuse(() => restore(saved));
-    if (typeof result?.then === 'function') begin(() => result);
-    recordVariables('restored');
+    strings.restore(mayRefuse(() => fromBytes(saved)));
   },
 
   start() {

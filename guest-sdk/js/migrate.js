@@ -10,8 +10,9 @@ import { addedByInit, fieldsOf, nameOf, valueAt } from './fields.js';
 import { LARGE_STATE, parse, parseState, stringify, stringifyListing } from './json.js';
 import { afterInit, hasInit, hasStartHook, identify, isHandling, migration, runInit, runStartHooks } from './node.js';
 import { START, runAs } from './owner.js';
-import { decode, encode } from './state/text.js';
 import { isWaiting as isSleeping } from './timers.js';
+
+/** @typedef {{ version: number, text: string }} Saved */
 
 /** The fields that this version starts with. */
 let fields = [];
@@ -31,24 +32,29 @@ let prepared;
  */
 let loadedText;
 
+/** @type {import('./state/declared.js').Types | undefined} The types of that state, if it is declared. */
+let loadedTypes;
+
 /** What a successor has to know. `null` means not yet. */
 export function save() {
   if (migration !== undefined && (isHandling() || isCalling() || isSleeping())) return null;
   return serialize(undefined);
 }
 
-/** @returns {{ version: number, bytes: Uint8Array }} the state, whatever work is pending */
+/** @returns {Saved} the state, whatever work is pending */
 export function snapshot() {
   return serialize(initFields);
 }
 
 /**
  * @param {string[][] | undefined} notedInitFields
- * @returns {{ version: number, bytes: Uint8Array }}
+ * @returns {Saved}
  */
 function serialize(notedInitFields) {
   if (migration === undefined) throw new Error('the plugin does not call node.migrate or node.state');
-  if (migration.declared) return serializeDeclared(notedInitFields);
+  const loaded = loadedText;
+  if (prepared === undefined) loadedText = undefined;
+  if (migration.declared) return { version: migration.version, text: serializeDeclared(notedInitFields, loaded) };
   const state = migration.save();
   let text;
   try {
@@ -61,21 +67,21 @@ function serialize(notedInitFields) {
     }
     throw error;
   }
-  const loaded = loadedText;
-  if (prepared === undefined) loadedText = undefined;
-  if (loaded?.trimEnd() === text) return { version: migration.version, bytes: encode(loaded) };
+  if (loaded?.trimEnd() === text) return { version: migration.version, text: loaded };
   rawValues.count = 0;
   const notes = notesOn([state], []);
   if (notes.some(([, kind, becomes]) => becomes === 'array' && kind !== 'Map' && kind !== 'Set')) text = stringify(state, listed);
   const hasOnlyDoubles = text.length >= LARGE_STATE && rawValues.count === 0;
-  return { version: migration.version, bytes: encode(text + attach(notes, fields, hasOnlyDoubles, notedInitFields)) };
+  return { version: migration.version, text: text + attach(notes, fields, hasOnlyDoubles, notedInitFields) };
 }
 
-/** @type {typeof serialize} */
-function serializeDeclared(notedInitFields) {
+/** @type {(notedInitFields: string[][] | undefined, loaded: string | undefined) => string} */
+function serializeDeclared(notedInitFields, loaded) {
+  const unchanged = loaded && migration.declared.ifUnchanged(loaded.trimEnd(), loadedTypes);
+  if (unchanged) return unchanged.text + attach([], fields, true, notedInitFields, unchanged.types);
   rawValues.count = 0;
   const { json, types } = migration.declared.encode();
-  return { version: migration.version, bytes: encode(stringify(json) + attach([], fields, rawValues.count === 0, notedInitFields, types)) };
+  return stringify(json) + attach([], fields, rawValues.count === 0, notedInitFields, types);
 }
 
 /** Starts the node without a predecessor. May return a promise. */
@@ -123,7 +129,7 @@ export function prepare(context, withInit) {
 
 /**
  * The second step.
- * @param {{ version: number, bytes: Uint8Array }} saved
+ * @param {Saved} saved
  * @returns {unknown} what the plugin's `load` returns
  */
 export function restore(saved) {
@@ -153,13 +159,13 @@ export function start() {
 
 /**
  * Calls the plugin's `load`, and records whether that loses a class or a renamed field.
- * @param {{ version: number, bytes: Uint8Array }} saved
+ * @param {Saved} saved
  * @param {unknown} initial
  * @param {boolean} withDefaults whether new fields keep their initial values
  * @returns {unknown}
  */
 function load(saved, initial, withDefaults) {
-  const text = decode(saved.bytes);
+  const { text } = saved;
   if (migration.declared) return loadDeclared(text, saved.version);
   if (text.length >= LARGE_STATE) loadedText = text;
   const [inheritedNotes, inheritedFields, hasOnlyDoubles, inheritedInitFields] = attachedTo(text);
@@ -198,6 +204,8 @@ function load(saved, initial, withDefaults) {
 function loadDeclared(text, version) {
   const { root } = migration.declared;
   const [notes, allFields, hasOnlyDoubles, allInitFields, types] = attachedTo(text);
+  const isAlike = version === migration.version && hasOnlyDoubles && stringify(allFields) === stringify(fields);
+  if (isAlike && text.length >= LARGE_STATE) [loadedText, loadedTypes] = [text, types];
   // A field that is reset counts as new.
   const [inheritedFields, inheritedInitFields] = [allFields, allInitFields].map((list) => list?.filter((field) => !types?.reset?.includes(field[0])));
   const convert = version === migration.version ? undefined : (state) => current(state, version);

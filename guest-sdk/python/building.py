@@ -1,6 +1,7 @@
 """Python's modules are imported while the component is built, and there is no host yet. To ask it would end the build with a trap
 that names no line of the plugin: until `end`, it is an ordinary error."""
 
+import gc
 from typing import Any
 
 import componentize_py_runtime
@@ -17,6 +18,8 @@ _ask = componentize_py_runtime.call_import
 componentize_py_runtime.call_import = _refuse
 system.install()
 frozen.watch()
+# The objects of the interpreter stay for good. Visiting them would make each instance copy their pages.
+gc.freeze()
 
 
 def end() -> None:

@@ -1,5 +1,6 @@
 """What componentize-py turns into a component: it imports the plugin and passes the contract's events to its node."""
 
+import gc
 import linecache
 import sys
 from collections.abc import Iterator
@@ -34,6 +35,18 @@ def may_refuse(defect: str) -> Iterator[None]:
     except Exception as error:
         logger.exception(defect)
         raise Err(printable(summary(error))) from error
+
+
+@contextmanager
+def without_collections() -> Iterator[None]:
+    """Loading creates many objects and no garbage, so the collector would search them in vain."""
+    was_enabled = gc.isenabled()
+    gc.disable()
+    try:
+        yield
+    finally:
+        if was_enabled:
+            gc.enable()
 
 
 class Node(exports.Node):
@@ -115,7 +128,7 @@ class Handover(exports.Handover):
 
     def restore(self, state: handover.State) -> None:
         variables.record("prepared")
-        with may_refuse("the saved state cannot be loaded"):
+        with may_refuse("the saved state cannot be loaded"), without_collections():
             node.restore(state.bytes, state.version)
         variables.record("restored")
 

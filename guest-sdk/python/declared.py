@@ -15,10 +15,11 @@ from .migration import Migration, Refused
 from .state import graph, kinds, literals, sources, trailer
 from .state.coercion import Coercion
 from .state.decoding import Decoder
-from .state.encoding import Context, encode
+from .state.encoding import Context, Tables, encode, has_json
 from .state.markers import marker_for
 
 _MAX_LOSSES = 10
+_LARGE_STATE_BYTES = 100_000
 
 _Path = tuple[str, ...]
 
@@ -68,6 +69,8 @@ class DeclaredState(Migration):
         self._enums: dict[str, dict[str, Any]] = {}
         self._ranks: dict[int, int] = {}
         self._follows_format_1 = False
+        self._loaded: tuple[bytes, Tables] | None = None
+        """A large state as it was loaded, until the next save. If the host's check gets the same JSON, the tables still hold."""
 
     def _context(self) -> Context:
         context = Context(enums=self._enums, ranks=self._ranks)
@@ -90,8 +93,13 @@ class DeclaredState(Migration):
         return list(encode(self.root, self._context()).warnings.values())
 
     def saved(self, *, with_init_fields: bool) -> bytes:
-        encoder = encode(self.root, self._context())
-        self.latest_warnings = list(encoder.warnings.values())
+        loaded, self._loaded = self._loaded, None
+        if loaded and has_json(self.root, loaded[0]):
+            text, tables = loaded
+        else:
+            encoder = encode(self.root, self._context())
+            self.latest_warnings = list(encoder.warnings.values())
+            text, tables = kinds.to_text(encoder.form).encode(), encoder.tables()
         details = {
             "fields": self.fields,
             "initFields": self.init_fields if with_init_fields else None,
@@ -99,7 +107,7 @@ class DeclaredState(Migration):
             "former": literals.former,
             "reset": [],
         }
-        return (kinds.to_text(encoder.form) + trailer.write(encoder, self._replaced(), details, follows_format_1=self._follows_format_1)).encode()
+        return text + trailer.write(tables, self._replaced(), details, follows_format_1=self._follows_format_1).encode()
 
     def _replaced(self) -> list[_Path]:
         """The fields that no longer hold their declared containers."""
@@ -162,6 +170,8 @@ class DeclaredState(Migration):
 
         for name, path in encode(self.root, self._context()).unbuilt.items() if decoder.unbuilt else ():
             decoder.lose(path, f" was an instance of {name}, which this version lacks: annotate its field with the new class, or increase the version and add on_convert")
+        if len(saved) >= _LARGE_STATE_BYTES and types["rows"] and not is_converted and (tables := decoder.unchanged_tables(types["root"])):
+            self._loaded = saved.rstrip(), tables
         losses = list(decoder.losses.values())
         if not is_converted and renames.is_needed() and (rename := renames.first_rename(self.root)):
             losses.append(rename)

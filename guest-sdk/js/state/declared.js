@@ -3,6 +3,7 @@
  */
 import { fill, isNearRoot } from '../defaults.js';
 import { fieldsOf, nameOf, placesOf, valueAt } from '../fields.js';
+import { stringifyListing } from '../json.js';
 import { linKv, lwwKv, seqKv } from '../kv.js';
 import { node } from '../node.js';
 import { pluginCode, readCode } from './code.js';
@@ -32,6 +33,9 @@ const NEWER_FORMAT = { type: 1, table: /** @type {Type[]} */ ([[''], ['a newer S
 const MAX_ORIGINS = 2000;
 
 const MAX_LOSSES = 10;
+
+/** The kinds that `stringifyListing` writes as the encoder does, apart from classes. */
+const LISTED_KINDS = ['', 'Object', 'Dictionary', 'Array', 'Set', 'Map'];
 
 export class DeclaredState {
   /** @type {string[]} The warnings of the latest `encode`. */
@@ -123,9 +127,32 @@ export class DeclaredState {
   encode() {
     const { json, type, table, needsFormat2, references, warnings, losses, caveat } = encodeState(this.root, this.#context(this.root));
     this.latestWarnings = [...warnings.values()];
+    const encoded = needsFormat2 ? { ...NEWER_FORMAT, root: type, rows: table, references: pack(references), losses, caveat } : { type, table };
+    return { json, types: this.#withDeclarations(encoded, table) };
+  }
+
+  /**
+   * Saves a state that has just been loaded, without the walk of `encode`, which takes longer than writing it. That is possible if
+   * this version declares the same types, and the JSON is still that which was loaded.
+   * @type {(loaded: string, loadedTypes: Types | undefined) => { text: string, types: Types } | undefined}
+   */
+  ifUnchanged(loaded, loadedTypes) {
+    if (!loadedTypes || loadedTypes.rows || !loadedTypes.table.every(([kind]) => LISTED_KINDS.includes(kind) || classes.has(kind))) return undefined;
+    const types = this.#withDeclarations({ type: loadedTypes.type, table: loadedTypes.table }, loadedTypes.table);
+    const declarations = (/** @type {Types} */ it) => JSON.stringify([it.kinds, it.scalars, it.checksums]);
+    try {
+      return declarations(types) === declarations(loadedTypes) && stringifyListing(this.root) === loaded ? { text: loaded, types } : undefined;
+    } catch {
+      // The start hook has added a cycle or a BigInt.
+      return undefined;
+    }
+  }
+
+  /** @type {(encoded: { type: number, table: Type[] }, table: Type[]) => Types} */
+  #withDeclarations(encoded, table) {
     const used = table.map(([kind]) => kind).filter(classes.has, classes);
-    const types = {
-      ...(needsFormat2 ? { ...NEWER_FORMAT, root: type, rows: table, references: pack(references), losses, caveat } : { type, table }),
+    return {
+      ...encoded,
       kinds: Object.fromEntries(this.#declared.map(({ name, kind }) => [name, kind])),
       replaced: this.#declared.filter(({ field, value }) => valueAt(this.root, field) !== value).map(({ name }) => name),
       format: 2,
@@ -137,7 +164,6 @@ export class DeclaredState {
       classScalars: Object.fromEntries(used.map((kind) => [kind, scalarsOf(classes.get(kind).fields)])),
       reset: [],
     };
-    return { json, types };
   }
 
   /** @returns {string[]} Describes the values that a swap cannot keep. */

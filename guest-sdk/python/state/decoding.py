@@ -16,7 +16,7 @@ from ..fields import in_order_of, member_at, steps_of
 from ..log import logger
 from . import kinds
 from .coercion import NO_DEFAULT, Coercion, enum_member, new_fields
-from .encoding import Context, encode
+from .encoding import Context, Tables, encode
 from .kinds import LEAVES, LISTS, MAPPINGS, Runs, Type, Unbuilt, Unsavable, find
 from .markers import EXCLUDE_ADVICE, Marker, own_value
 from .packing import unpack
@@ -102,6 +102,11 @@ class Decoder:
             # `on_convert` may move the members.
             self.counterparts()
         return fields
+
+    def unchanged_tables(self, root: int) -> Tables | None:
+        """The saved tables, if they have only containers and records that this version declares alike, and share nothing."""
+        is_plain = all(row.kind in ("", *_RECORDS, *LISTS, *MAPPINGS) for row in self._table)
+        return Tables(self._table, root, [], {}, "") if is_plain and self._is_current and self._is_simple(root) else None
 
     def lose(self, path: str, problem: str) -> None:
         self.losses.setdefault(problem, path[:200] + problem)
@@ -438,6 +443,8 @@ class Decoder:
         if row.kind == "namedtuple":
             return list(map(tuple.__new__, repeat(kind), forms))
         records = list(map(object.__new__, repeat(kind, len(forms))))
+        # The built-in function is several times faster, but a frozen class refuses it.
+        assign = setattr if kind.__setattr__ is object.__setattr__ else object.__setattr__
         for name in forms[0]:
-            deque(map(object.__setattr__, records, repeat(name), map(itemgetter(name), forms)), 0)
+            deque(map(assign, records, repeat(name), map(itemgetter(name), forms)), 0)
         return records

@@ -1,14 +1,16 @@
 """Converts a declared state to JSON and a table of types. It never fails: a value that cannot be saved becomes a marker, and the
 successor decides whether that is a loss."""
 
+import json
 import math
+from collections import deque
 from collections.abc import Callable
 from dataclasses import dataclass, field, is_dataclass
 from enum import Enum
 from functools import cache
 from itertools import chain, groupby, repeat
 from types import MethodType
-from typing import Any
+from typing import Any, NamedTuple
 
 from ..body import MAX_STORED_DEPTH
 from . import kinds
@@ -69,6 +71,36 @@ def _sort_key(element: Any) -> str:
     return repr(element)
 
 
+def _listed(value: Any) -> Any:
+    try:
+        return value.__dict__
+    except AttributeError:
+        if type(value) not in (set, frozenset, deque):
+            raise TypeError from None
+        return list(value) if type(value) is deque else _ordered(value)
+
+
+_write_quickly = json.JSONEncoder(separators=(",", ":"), allow_nan=False, check_circular=False, default=_listed).encode
+
+
+def has_json(root: Any, text: bytes) -> bool:
+    """Whether a state of containers and records is written as this text. That takes half as long as `encode`."""
+    try:
+        return _write_quickly(root).encode() == text
+    except (TypeError, ValueError, RecursionError):
+        return False
+
+
+class Tables(NamedTuple):
+    """What a saved state has besides its JSON."""
+
+    rows: list[Type]
+    root: int
+    references: list[int]
+    enums: dict[str, dict[str, Any]]
+    caveat: str
+
+
 def encode(root: Any, context: Context) -> "Encoder":
     """An object needs a number from its first occurrence on, so a state with shared objects takes a second pass."""
     first = Encoder(root, context, set())
@@ -99,6 +131,9 @@ class Encoder:
         self._path: list[list[Any]] = []
         """For each container around the current value: the value's position, and a function that formats that."""
         self.form, self.number = self._encode(root)
+
+    def tables(self) -> Tables:
+        return Tables(list(self.table), self.number, self.references, self.enums, self.caveat)
 
     def _encode(self, value: Any) -> _Encoded:
         kind: Any = type(value)
@@ -184,10 +219,12 @@ class Encoder:
             return members, ()
         place: list[Any] = [0, step]
         self._path.append(place)
-        ids: set[int] = set()
+        ids: list[set[int]] = []
         levels = min(_UNIFORM_LEVELS, MAX_STORED_DEPTH - len(self._path))
         if len(members) > 8 and (uniform := self._uniform(members, ids, levels)):
-            self._seen |= ids
+            # Copying a large set would take as long as building it.
+            *smaller, self._seen = sorted([self._seen, *ids], key=len)
+            self._seen.update(*smaller)
             members, types = uniform[0], [uniform[1]]
         else:
             types = [0] * len(members)
@@ -198,9 +235,9 @@ class Encoder:
         self._path.pop()
         return members, _runs(types)
 
-    def _uniform(self, values: Any, ids: set[int], levels: int) -> _Encoded | None:
+    def _uniform(self, values: Any, ids: list[set[int]], levels: int) -> _Encoded | None:
         """Converts values of one type, of which none is shared. It handles a whole level or column at once, so that the loops run
-        in C. `ids` receives the objects."""
+        in C. `ids` receives the IDs of the objects."""
         all_kinds = set(map(type, values))
         if float in all_kinds and not all(map(math.isfinite, [it for it in values if type(it) is float])):
             return None
@@ -224,13 +261,13 @@ class Encoder:
             return (forms, numbers[0]) if len(set(numbers)) == 1 else None
         return self._columns(values, kind, ids, levels - 1)
 
-    def _claim(self, objects: Any, ids: set[int]) -> bool:
+    def _claim(self, objects: Any, ids: list[set[int]]) -> bool:
         own = set(map(id, objects))
-        is_new = len(own) == len(objects) and own.isdisjoint(self._seen) and own.isdisjoint(ids) and own.isdisjoint(self._context.excluded)
-        ids |= own
+        is_new = len(own) == len(objects) and all(map(own.isdisjoint, [self._seen, *ids])) and not any(map(own.__contains__, self._context.excluded))
+        ids.append(own)
         return is_new
 
-    def _columns(self, values: Any, kind: Any, ids: set[int], levels: int) -> _Encoded | None:
+    def _columns(self, values: Any, kind: Any, ids: list[set[int]], levels: int) -> _Encoded | None:
         """Converts tuples of one length, or records with the same fields."""
         names = None
         if kinds.is_record(kind) and self._has_own_name(kind) and not self._context.excluded_from(values[0]):

@@ -6,7 +6,6 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import '../../js/harness/clock.js';
-import { decode, encode } from '../../js/state/text.js';
 
 // Node.js 20 has no raw JSON.
 JSON.isRawJSON ??= () => false;
@@ -134,23 +133,36 @@ test('a value that JSON would change is found at any position of a large list', 
   }
 });
 
-test('text is converted as UTF-8 wherever its letters are', () => {
-  for (const letters of ['', 'é', '%41ÿ', '€😀', 'é'.repeat(5000), 'aé%'.repeat(3000), `${'a'.repeat(33)}😀`.repeat(300)]) {
-    for (const position of [0, 1, 2, 3, 14, 15, 31, 4092, 4093, 4094, 4095, 4096]) {
-      for (const text of ['a'.repeat(position) + letters, `${'a'.repeat(position)}${letters}${'b'.repeat(40)}`]) {
-        assert.deepEqual(encode(text), new TextEncoder().encode(text));
-        assert.equal(decode(encode(text)), text);
-      }
-    }
+/** @type {(before: Version, next: Version, change?: (state: any) => void) => Promise<{ first: string, second: string, saved: number }>} */
+async function resave(before, next, change = () => {}) {
+  const [old, { sdk, state }] = [await plugin({ count: 3000, ...before }), await plugin({ count: 3000, ...before, ...next })];
+  old.sdk.startFresh(CONTEXT);
+  sdk.prepare(CONTEXT, true);
+  sdk.restore(old.sdk.snapshot());
+  sdk.start();
+  change(state);
+  const texts = [];
+  const [quick, whole] = [0, 1].map(() => callsOf(() => texts.push(sdk.snapshot().text)));
+  return { first: texts[0], second: texts[1], saved: whole - quick };
+}
+
+test('the first save after a swap needs no walk if the state is unchanged, and has the same text', async () => {
+  for (const version of [{}, { each: 'state.map.set(id, it)' }, { record: '[id, new Row(id), new Row(id)]' }]) {
+    const { first, second, saved } = await resave(version, {});
+    assert.equal(first, second);
+    assert.ok(saved > 0);
   }
 });
 
-test('bytes that are not UTF-8 are refused', () => {
-  for (const invalid of [[0x80], [0xc3], [0xc0, 0x80], [0xe2, 0x82], [0xed, 0xa0, 0x80], [0xff]]) {
-    for (const position of [0, 3, 15, 4095, 4096, 5000 - invalid.length]) {
-      const bytes = new Uint8Array(5000).fill(97);
-      bytes.set(invalid, position);
-      assert.throws(() => decode(bytes), URIError);
-    }
+test('the first save after a swap shows what the new version has changed', async () => {
+  for (const [before, next, change] of [
+    [{}, {}, (state) => state.list.pop()],
+    [{}, {}, (state) => state.list.push(state.list, 1n)],
+    [{}, { fields: 'order: () => {}' }],
+    [{ fields: 'seen: [1]' }, { fields: 'seen: new Set()' }],
+    [{ fields: 'when: new Date(0)' }, {}, (state) => { state.when = state.when.toJSON(); }],
+  ]) {
+    const { first, second } = await resave(before, next, change);
+    assert.equal(first, second);
   }
 });

@@ -9,6 +9,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from types import FunctionType, ModuleType, SimpleNamespace
 from typing import Any
+from unittest import mock
 
 SDK = Path(__file__).resolve().parents[2] / "python"
 CONTEXT = SimpleNamespace(node_id="n1", node_ids=["n1"], settings=[])
@@ -168,3 +169,25 @@ class Swaps(unittest.TestCase):
             swap(before, reading("row['title']"), add)
         for code in ["row.get('title', row.get('name'))", "row['id']"]:
             swap(before, reading(code), add)
+
+    def test_the_first_save_after_a_swap_is_like_any_other(self) -> None:
+        plain = Version(count=5000, fields="seen: set = field(default_factory=lambda: {2, 1})")
+        cases: list[tuple[Version, Version, Callable[[Any], object], bool]] = [
+            (plain, plain, lambda _: None, True),
+            (replace(plain, each="state.by_key[id] = (it, 1)"),) * 2 + (lambda _: None, True),
+            (plain, plain, lambda state: state.records.pop(), False),
+            (plain, plain, lambda state: state.records.append(state), False),
+            (plain, replace(plain, fields="seen: list = field(default_factory=list)"), lambda _: None, False),
+            (replace(plain, fields="color: Color = Color.RED"),) * 2 + (lambda _: None, False),
+        ]
+        for before, after, change, is_quick in cases:
+            plugin = before.load()
+            plugin.node.start_fresh(CONTEXT)
+            saved, plugin = plugin.node.snapshot()[1], after.load()
+            plugin.node.prepare(CONTEXT, True)
+            plugin.node.restore(saved, 1)
+            change(plugin.state)
+            declared = sys.modules["glomers.declared"]
+            with mock.patch.object(declared, "encode", wraps=declared.encode) as encode:
+                first = plugin.node.snapshot()
+            self.assertEqual((first, not encode.called), (plugin.node.snapshot(), is_quick))

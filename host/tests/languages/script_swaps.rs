@@ -34,6 +34,7 @@ macro_rules! in_both_languages {
 }
 
 in_both_languages! {
+    a_rollback_undoes_the_types_of_the_start_hook_unless_a_handler_has_changed_one "-retyping",
     work_that_comes_back_does_not_block_a_swap "",
     work_that_would_be_lost_is_named_and_awaited "",
     force_abandons_work_and_logs_its_name "",
@@ -236,4 +237,18 @@ fn a_conversion_is_refused_only_if_it_empties_the_state() {
         );
         assert_eq!(["correct", "no-data"].map(swap), [Ok(()), Ok(())]);
     });
+}
+
+fn a_rollback_undoes_the_types_of_the_start_hook_unless_a_handler_has_changed_one(versions: &Versions) {
+    // The first save of a large state takes a shorter path.
+    for count in [10, 10_000] {
+        for (request, are_lists) in [("kinds", true), ("retype", false)] {
+            let mut rig = Rig::started(&versions.old, &[]);
+            rig.request(json!({"type": "fill", "count": count}));
+            assert_eq!(rig.try_swap(&versions.new, false), Ok(()));
+            rig.ask(request);
+            assert_eq!(rig.ask("fail")["type"], "fail_ok");
+            assert_eq!(rig.ask("kinds")["lists"], json!([are_lists, are_lists]), "{count}, {request}");
+        }
+    }
 }

@@ -23,7 +23,7 @@ pub(super) const UNINTERRUPTED: &str = "uninterrupted";
 
 /// The optional WIT interfaces of a plugin. Each pair is the name of an interface and the name of the WIT
 /// world that contains it.
-const OPTIONAL: [(&str, &str); 9] = [
+const OPTIONAL: [(&str, &str); 10] = [
     (JOBS, "job-protection"),
     ("batch", "batching"),
     ("expiry", "expirable"),
@@ -32,6 +32,7 @@ const OPTIONAL: [(&str, &str); 9] = [
     ("tasks", "task-listing"),
     ("handover", "swappable"),
     ("timers", "timer-deferral"),
+    ("strings", "string-passing"),
     ("variables", "variable-listing"),
 ];
 

@@ -31,7 +31,7 @@ function takeOver({ sdk }, saved) {
   return sdk.snapshot();
 }
 
-const textOf = ({ bytes }) => Buffer.from(bytes).toString();
+const textOf = ({ text }) => text;
 
 async function checkGraphs(count) {
   const source = readFileSync('plugin.js', 'utf8');

@@ -9,7 +9,7 @@ use serde_json::json;
 
 use super::{Ledger, REFUSED, SWAPPED};
 
-/// The forks of a swap: the rehearsal with its save and its forecast, and then the save, the search and its forecast.
+/// The forks of a swap: the rehearsal with its save and its forecast, and then the forecast, the save and the search.
 pub const PER_SWAP: u64 = 6;
 pub const FAULTS: [&str; 2] = ["fail", "kill"];
 pub const UNCHECKED: &str = "the host could not check the swap";
@@ -50,6 +50,7 @@ fn a_disturbed_check_is_repeated_or_refuses_the_swap_without_blaming_the_plugin(
         // The node repeats the checks of a rehearsal itself.
         ledger.process.expect_logged(if number <= PER_SWAP / 2 { SWAPPED } else { UNCHECKED });
         assert!(ledger.forks() >= number && !ledger.process.logged().contains("swap-fresh"));
+        assert_eq!(ledger.read()["version"], if number <= PER_SWAP / 2 { "B" } else { "A" });
         ledger.swap('B');
         ledger.process.expect_logged(SWAPPED);
         assert_eq!(ledger.read()["entries"], json!([0]));

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use wasmtime::Result;
 use wasmtime::component::InstancePre;
 
-use super::types::{Answers, Context, Entry, Failure, ListedWork, Message, Saved};
+use super::types::{Answers, Context, Entry, Failure, ListedWork, Message, Saved, SavedText, TextToRestore};
 use crate::sandbox::{Contract, Rejected};
 
 /// The WIT package and version that this host implements for nodes.
@@ -22,6 +22,7 @@ pub(super) struct Exports {
     pub inspect: Option<String>,
     pub migrate: Option<String>,
     pub handover: Option<String>,
+    pub strings: Option<String>,
     pub timers: Option<String>,
     pub variables: Option<String>,
 }
@@ -36,6 +37,7 @@ impl From<BTreeMap<String, String>> for Exports {
             inspect: names.remove("inspect"),
             migrate: names.remove("migrate"),
             handover: names.remove("handover"),
+            strings: names.remove("strings"),
             timers: names.remove("timers"),
             variables: names.remove("variables"),
         }
@@ -72,6 +74,10 @@ pub(super) fn check_exports<T: 'static>(pre: &InstancePre<T>, exports: &Exports)
         CONTRACT.check_export::<T, (&Saved,), Started>(pre, handover, "restore")?;
         CONTRACT.check_export::<T, (), Started>(pre, handover, "start")?;
         CONTRACT.check_export::<T, (bool,), ()>(pre, handover, "set-probation")?;
+    }
+    if let Some(strings) = &exports.strings {
+        CONTRACT.check_export::<T, (), (Result<SavedText, String>,)>(pre, strings, "snapshot")?;
+        CONTRACT.check_export::<T, (TextToRestore<'_>,), (Result<(), String>,)>(pre, strings, "restore")?;
     }
     if let Some(variables) = &exports.variables {
         CONTRACT.check_export::<T, (), (String,)>(pre, variables, "report")?;

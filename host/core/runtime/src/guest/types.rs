@@ -111,6 +111,22 @@ pub struct Saved {
     pub bytes: Vec<u8>,
 }
 
+/// `strings.state`, as a guest returns it.
+#[derive(ComponentType, Lift)]
+#[component(record)]
+pub(super) struct SavedText {
+    pub version: u32,
+    pub text: String,
+}
+
+/// `strings.state`, as a guest gets it.
+#[derive(ComponentType, Lower)]
+#[component(record)]
+pub(super) struct TextToRestore<'a> {
+    pub version: u32,
+    pub text: &'a str,
+}
+
 /// A task that a guest has not finished, as its `pending` export lists it: `handover.work`.
 #[derive(ComponentType, Lift)]
 #[component(record)]

@@ -44,7 +44,7 @@ pub use self::runner::CopyMethod;
 use self::runner::Runner;
 use self::runner::background::Background;
 pub use self::runner::observer::{is_changed_by_inspection, isolate_inspection};
-pub use self::runner::subprocess::{BackgroundTask, Child, CopyError, Subprocess, Task, Tick};
+pub use self::runner::subprocess::{BackgroundTask, Child, CopyError, Subprocess, Task, TaskOutput, Tick};
 use self::swap::Swap;
 pub use self::swap::disk::watched::FailedRestart;
 use self::swap::disk::watched::Watched;

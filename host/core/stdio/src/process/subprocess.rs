@@ -14,13 +14,13 @@ use std::task::Poll;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use glomers_runtime::node::{BackgroundTask, Child, CopyError, Subprocess, Task, Tick};
+use glomers_runtime::node::{BackgroundTask, Child, CopyError, Subprocess, Task, TaskOutput, Tick};
 use rustix::event::{PollFd, PollFlags, poll};
 use rustix::process::getpid;
 
 use super::copy::{self, EVENT_TIMER, TASK_TIMER, limit_cpu_time};
 
-pub(super) const SUBPROCESS: Subprocess = Subprocess { run, spawn, thread };
+pub(super) const SUBPROCESS: Subprocess = Subprocess { start, spawn, thread };
 
 /// A child is presumed deadlocked after this many times its CPU limit, or after [`MIN_WAIT`] if that is
 /// longer.
@@ -30,7 +30,7 @@ const MIN_WAIT: Duration = Duration::from_secs(20);
 /// The stack of a thread that runs a guest. It equals that of a main thread.
 const STACK_BYTES: usize = 8 << 20;
 
-fn run(task: Task<'_>, cpu_limit: Duration) -> Result<Vec<u8>, CopyError> {
+fn start(task: Task<'_>, cpu_limit: Duration) -> TaskOutput {
     let timeout = cpu_limit.saturating_mul(WAIT_FACTOR).max(MIN_WAIT);
     let child = Forked::start(timeout, |_| {
         // Use a CPU timer, because the thread that interrupts slow guests does not survive the fork.
@@ -39,11 +39,13 @@ fn run(task: Task<'_>, cpu_limit: Duration) -> Result<Vec<u8>, CopyError> {
         limit_cpu_time(TASK_TIMER, Duration::ZERO);
         Ok(output)
     });
-    let mut child = child.map_err(|error| CopyError::System(not_forked(&error)))?;
-    child.read(timeout).map_err(|error| CopyError::System(not_finished(&error)))?;
-    child.finish().map_err(|status| match status.and_then(|status| status.signal()) {
-        Some(signal) if [TASK_TIMER.1, EVENT_TIMER.1].contains(&signal) => CopyError::TimeLimit,
-        _ => CopyError::System(ended_early(status)),
+    Box::new(move || {
+        let mut child = child.map_err(|error| CopyError::System(not_forked(&error)))?;
+        child.read(timeout).map_err(|error| CopyError::System(not_finished(&error)))?;
+        child.finish().map_err(|status| match status.and_then(|status| status.signal()) {
+            Some(signal) if [TASK_TIMER.1, EVENT_TIMER.1].contains(&signal) => CopyError::TimeLimit,
+            _ => CopyError::System(ended_early(status)),
+        })
     })
 }
 

@@ -10,7 +10,7 @@
 const imports = {};
 
 /** @type {unknown} */
-export let node, events, batch, expiry, inspect, migrate, tasks, handover, variables;
+export let node, events, batch, expiry, inspect, migrate, tasks, handover, strings, variables;
 
 let failure = '';
 
@@ -25,7 +25,7 @@ export function loadPlugin(source) {
     // biome-ignore lint/security/noGlobalEval: unlike `Function`, it keeps the bundle's line numbers.
     const compile = globalThis.eval;
     run = compile(source);
-    ({ node, events, batch, expiry, inspect, migrate, tasks, handover, variables } = run(imports));
+    ({ node, events, batch, expiry, inspect, migrate, tasks, handover, strings, variables } = run(imports));
     return undefined;
   } catch (error) {
     failure = error instanceof Error ? `${error}\n${error.stack}` : `uncaught ${describe(error)}`;

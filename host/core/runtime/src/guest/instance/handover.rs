@@ -5,8 +5,8 @@ use wasmtime::component::{Instance, TypedFunc};
 use wasmtime::{Result, Store};
 
 use super::super::host::Host;
-use super::super::types::{Context, ListedWork, Saved, Work};
-use super::Guest;
+use super::super::types::{Context, ListedWork, Saved, SavedText, TextToRestore, Work};
+use super::{Guest, Save, calls};
 use crate::sandbox::{State, Trap, function};
 
 /// The result of a start-up export. The error is the guest's reason for refusing to start.
@@ -18,7 +18,7 @@ const LOSS_PREFIX: &str = "loss: ";
 
 #[derive(Clone, Copy)]
 pub(super) struct Handover {
-    snapshot: TypedFunc<(), (Result<Option<Saved>, String>,)>,
+    snapshot: Save,
     pending: TypedFunc<(), (Vec<ListedWork>,)>,
     prepare: TypedFunc<(Context<'static>, bool), (Started,)>,
     restore: TypedFunc<(&'static Saved,), (Started,)>,
@@ -39,6 +39,21 @@ impl Handover {
     }
 }
 
+#[derive(Clone, Copy)]
+pub(super) struct Strings {
+    snapshot: TypedFunc<(), (Result<SavedText, String>,)>,
+    restore: TypedFunc<(TextToRestore<'static>,), (Started,)>,
+}
+
+impl Strings {
+    pub fn find(instance: &Instance, store: &mut Store<State<dyn Host>>, name: &str) -> Result<Strings> {
+        Ok(Strings {
+            snapshot: function(instance, store, name, "snapshot")?,
+            restore: function(instance, store, name, "restore")?,
+        })
+    }
+}
+
 impl<H: Host> Guest<H> {
     pub(crate) fn has_handover(&self) -> bool {
         self.functions.handover.is_some()
@@ -49,15 +64,19 @@ impl<H: Host> Guest<H> {
     }
 
     pub(crate) fn snapshot(&mut self) -> Result<Result<Option<Saved>, String>, Trap> {
-        match self.functions.handover {
-            Some(handover) => self.call_with_headroom(handover.snapshot),
-            None => self.save(),
+        let saved = |SavedText { version, text }| Some(Saved { version, bytes: text.into_bytes() });
+        match (self.functions.handover, self.functions.strings) {
+            (Some(_), Some(strings)) => {
+                Ok(self.with_headroom(|store| strings.snapshot.call(store, ()))?.map(saved))
+            }
+            (Some(handover), None) => self.with_headroom(|store| calls::save(handover.snapshot, store)),
+            (None, _) => self.save(),
         }
     }
 
     pub(crate) fn work(&mut self) -> Result<Vec<Work>, Trap> {
         let Some(Handover { pending, .. }) = self.functions.handover else { return Ok(Vec::new()) };
-        Ok(self.call_with_headroom(pending)?.into_iter().map(Work::from).collect())
+        Ok(self.with_headroom(|store| pending.call(store, ()))?.into_iter().map(Work::from).collect())
     }
 
     pub(crate) fn prepare(&mut self, context: Context<'_>, with_init: bool) -> Result<Started, Trap> {
@@ -66,8 +85,14 @@ impl<H: Host> Guest<H> {
     }
 
     pub(crate) fn restore(&mut self, saved: &Saved) -> Result<Started, Trap> {
+        if let Some(Strings { restore, .. }) = self.functions.strings
+            && let Ok(text) = str::from_utf8(&saved.bytes)
+        {
+            let state = TextToRestore { version: saved.version, text };
+            return self.enter(|store| restore.call(store, (state,))).map(|(result,)| result);
+        }
         let restore = self.handover()?.restore;
-        self.enter(|store| restore.call(store, (saved,))).map(|(result,)| result)
+        self.enter(|store| calls::restore(restore, store, (saved,))).map(|(result,)| result)
     }
 
     /// `handover.start`. If the guest reports a loss of state, stores that in `loss`, and calls `start` again

@@ -1,15 +1,16 @@
 //! One running instance of a plugin. Its methods call the plugin's exports, and the plugin's imports call the
 //! instance's [`Host`].
 
+mod calls;
 mod handover;
 
 use std::any::Any;
 use std::time::Duration;
 
-use wasmtime::component::{ComponentNamedList, Instance, Lift, TypedFunc};
+use wasmtime::component::{Instance, TypedFunc};
 use wasmtime::{Result, Store};
 
-use self::handover::Handover;
+use self::handover::{Handover, Strings};
 use super::contract::Exports;
 use super::host::Host;
 use super::plugin::{Code, Plugin};
@@ -67,15 +68,18 @@ struct Functions {
     state: Option<TypedFunc<(), (String,)>>,
     migrate: Option<Migrate>,
     handover: Option<Handover>,
+    strings: Option<Strings>,
     defer_timers: Option<TypedFunc<(), ()>>,
     variables: Option<TypedFunc<(), (String,)>>,
 }
+
+type Save = TypedFunc<(), (Result<Option<Saved>, String>,)>;
 
 type OnMessages = TypedFunc<(&'static str, &'static [Entry]), (Answers,)>;
 
 #[derive(Clone, Copy)]
 struct Migrate {
-    save: TypedFunc<(), (Result<Option<Saved>, String>,)>,
+    save: Save,
     load: TypedFunc<(Context<'static>, &'static Saved), (Result<(), String>,)>,
 }
 
@@ -159,20 +163,20 @@ impl<H: Host> Guest<H> {
     /// exceed the memory limit.
     pub fn save(&mut self) -> Result<Result<Option<Saved>, String>, Trap> {
         let Some(Migrate { save, .. }) = self.functions.migrate else { return Ok(Ok(None)) };
-        self.call_with_headroom(save)
+        self.with_headroom(|store| calls::save(save, store))
     }
 
-    fn call_with_headroom<R>(&mut self, function: TypedFunc<(), (R,)>) -> Result<R, Trap>
-    where
-        (R,): ComponentNamedList + Lift,
-    {
+    fn with_headroom<R>(
+        &mut self,
+        call: impl FnOnce(&mut Store<State<dyn Host>>) -> Result<(R,)>,
+    ) -> Result<R, Trap> {
         let headroom = self.running.limits().memory_bytes.saturating_mul(SAVE_HEADROOM);
         self.enter(|store| {
             // Lift wasmtime's limit of 128 MiB on the size of a result, which a large state would exceed.
             let result_limit = store.hostcall_fuel();
             store.set_hostcall_fuel(usize::MAX);
             let used = store.data_mut().begin_headroom(headroom);
-            let result = function.call(&mut *store, ());
+            let result = call(store);
             store.data_mut().end_headroom(used);
             store.set_hostcall_fuel(result_limit);
             result.map(|(result,)| result)
@@ -200,7 +204,7 @@ impl<H: Host> Guest<H> {
         let Some(Migrate { load, .. }) = self.functions.migrate else {
             return Ok(Err("it does not export `migrate`".to_owned()));
         };
-        self.enter(|store| load.call(store, (context, saved))).map(|(result,)| result)
+        self.enter(|store| calls::load(load, store, (context, saved))).map(|(result,)| result)
     }
 
     /// `node.init`. The inner error is the guest's own refusal to start.
@@ -212,7 +216,7 @@ impl<H: Host> Guest<H> {
     /// `node.on-message`
     pub fn on_message(&mut self, message: Message<'_>) -> Result<(), Trap> {
         let on_message = self.functions.on_message;
-        self.enter(|store| on_message.call(store, (message,)))
+        self.enter(|store| calls::on_message(on_message, store, (message,)))
     }
 
     /// Whether this guest takes several messages at once.
@@ -224,13 +228,13 @@ impl<H: Host> Guest<H> {
     /// exports `batch`.
     pub fn on_messages(&mut self, text: &str, messages: &[Entry]) -> Result<Answers, Trap> {
         let Some(on_messages) = self.functions.on_messages else { return Ok(Answers::default()) };
-        self.enter(|store| on_messages.call(store, (text, messages))).map(|(answers,)| answers)
+        self.enter(|store| calls::on_messages(on_messages, store, (text, messages))).map(|(answers,)| answers)
     }
 
     /// `events.on-reply`. Does nothing if the guest does not export `events`.
     pub fn on_reply(&mut self, call: u64, outcome: Result<&str, &Failure>) -> Result<(), Trap> {
         let Some(Events { on_reply, .. }) = self.functions.events else { return Ok(()) };
-        self.enter(|store| on_reply.call(store, (call, outcome)))
+        self.enter(|store| calls::on_reply(on_reply, store, (call, outcome)))
     }
 
     /// `events.on-timer`. Does nothing if the guest does not export `events`.
@@ -241,7 +245,7 @@ impl<H: Host> Guest<H> {
 
     /// `variables.report`, if the guest exports `variables`.
     pub(crate) fn variables(&mut self) -> Result<Option<String>, Trap> {
-        self.functions.variables.map(|report| self.call_with_headroom(report)).transpose()
+        self.functions.variables.map(|report| self.with_headroom(|store| report.call(store, ()))).transpose()
     }
 
     /// `timers.defer`. Does nothing if the guest does not export `timers`.
@@ -339,6 +343,7 @@ impl Functions {
                 .as_ref()
                 .map(|name| function(instance, store, name, "defer"))
                 .transpose()?,
+            strings: exports.strings.as_ref().map(|name| Strings::find(instance, store, name)).transpose()?,
             handover: exports
                 .handover
                 .as_ref()

@@ -5,7 +5,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::startup::{Startup, Step};
-use super::subprocess::CopyError;
+use super::subprocess::{CopyError, TaskOutput, pack, unpack};
 use super::{CopyMethod, Runner};
 use crate::guest::{Guest, Plugin, Saved};
 use crate::node::Environment;
@@ -25,6 +25,12 @@ pub(in crate::node) enum NoCopy {
     Impossible,
     /// The guest has hung, or the system has failed the copy; see [`Runner::failure`].
     Ended,
+}
+
+/// A copy of the running instance, whose result is a `T` and the bytes of a state.
+pub(in crate::node) enum RunningCopy<T> {
+    Forked(TaskOutput),
+    Finished(Result<(T, Vec<u8>), NoCopy>),
 }
 
 /// The state of an instance, if it returns one.
@@ -161,25 +167,46 @@ impl<E: Environment> Runner<E> {
         world: VirtualWorld,
         run: impl Fn(&mut Instance<E>) -> T,
     ) -> Result<T, NoCopy> {
+        let copy = self.start_running_copy(world, |copy| (run(copy), Vec::new()));
+        Ok(self.join(copy)?.0)
+    }
+
+    /// Calls `run` with a copy of the running instance. A real node does not wait for that.
+    pub fn start_running_copy<T: Serialize>(
+        &mut self,
+        world: VirtualWorld,
+        run: impl Fn(&mut Instance<E>) -> (T, Vec<u8>),
+    ) -> RunningCopy<T> {
         let CopyMethod::Subprocess(subprocess) = self.copy_method else {
-            let replica = self.replica().map_err(|_| NoCopy::Impossible)?;
-            return Ok(self.with_replica(replica, world, run).0);
+            let replica = self.replica().map_err(|_| NoCopy::Impossible);
+            return RunningCopy::Finished(replica.map(|replica| self.with_replica(replica, world, run).0));
         };
         // Allow one event timeout for the copy's events, and one for `save`.
         let timeout = self.guest.limits().event_timeout.saturating_mul(2);
         let mut task = |cpu_timer| {
             self.guest.cpu_timer = Some(cpu_timer);
-            let result = self.isolated(world, |runner| run(&mut runner.guest));
-            serde_json::to_vec(&self.failure().map_or(Ok(result), Err)).unwrap_or_default()
+            let (result, state) = self.isolated(world, |runner| run(&mut runner.guest));
+            pack(&self.failure().map_or(Ok(result), Err), state)
         };
-        let result = match (subprocess.run)(&mut task, timeout) {
-            Ok(output) => serde_json::from_slice(&output).unwrap_or_else(|error| Err(error.to_string())),
-            Err(CopyError::System(reason)) => Err(reason),
-            Err(CopyError::TimeLimit) => return Err(NoCopy::Ended),
-        };
-        result.map_err(|reason| {
-            self.failed_copy = Some(reason);
-            NoCopy::Ended
-        })
+        RunningCopy::Forked((subprocess.start)(&mut task, timeout))
     }
+
+    /// Waits for the result of a copy.
+    pub fn join<T: DeserializeOwned>(&mut self, copy: RunningCopy<T>) -> Result<(T, Vec<u8>), NoCopy> {
+        let output = match copy {
+            RunningCopy::Forked(output) => output(),
+            RunningCopy::Finished(result) => return result,
+        };
+        match output.and_then(unpack) {
+            Ok((Ok(result), state)) => return Ok((result, state)),
+            Ok((Err(reason), _)) | Err(CopyError::System(reason)) => self.failed_copy = Some(reason),
+            Err(CopyError::TimeLimit) => {}
+        }
+        Err(NoCopy::Ended)
+    }
+}
+
+/// The result of a copy that only saves: whether it has a state, and its bytes.
+pub(in crate::node) fn saved_bytes<E: Environment>(instance: &mut Instance<E>) -> (bool, Vec<u8>) {
+    snapshot(instance).map_or((false, Vec::new()), |saved| (true, saved.bytes))
 }

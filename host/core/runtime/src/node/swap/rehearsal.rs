@@ -10,7 +10,7 @@ use super::drain::hold;
 use super::handover::hand_over;
 use super::handover::plan::{Installation, Plan, Purpose};
 use super::obstacle::Obstacle;
-use super::outcome::Otherwise;
+use super::outcome::{Handover, Otherwise};
 use super::refusal::Refusal;
 use super::schedule::Occasion;
 use super::state::{Rehearsal, Rehearsed, Swap};
@@ -23,7 +23,7 @@ use crate::node::runner::background::Background;
 /// for as long as it has waited, up to this limit, in which a quick rehearsal ends.
 const MAX_PATIENCE_NS: u64 = 250_000_000;
 
-type Outcome = Result<Installation, Refusal>;
+pub(super) type Outcome = Result<Installation, Refusal>;
 
 /// Forks the copy. Returns the request's outcome if the rehearsal decides it at once.
 pub(super) fn begin<E: Environment>(
@@ -81,7 +81,10 @@ fn conclude<E: Environment>(
         result.unwrap_or_else(|reason| (Err(Refusal::CannotCheck(reason)), swap.disk.clone()));
     let mut is_overdue = occasion == Occasion::Deadline;
     swap.request().rehearsal = match outcome {
-        Ok(_) if !is_check => {
+        Ok(Installation { state, .. }) if !is_check => {
+            if let Handover::Migrated { bytes, .. } = state {
+                runner.core().state_bytes = bytes;
+            }
             swap.disk = checks;
             Rehearsal::Passed
         }

@@ -5,19 +5,18 @@ use std::mem::replace;
 use super::crashed::Risk;
 use super::drain::hold;
 use super::handover::hand_over;
-use super::handover::plan::{Accepts, Installation, Plan, Purpose, Source};
+use super::handover::plan::{Accepts, Plan, Purpose, Source};
 use super::obstacle::Obstacle;
 use super::outcome::Otherwise;
 use super::recovery::{probation, remains};
 use super::refusal::{Loss, Refusal};
+use super::rehearsal::Outcome;
 use super::schedule::Occasion;
 use super::state::{Pending, Rehearsal, Swap};
 use super::{rehearsal, reports, saving};
 use crate::guest::{Level, Trap};
 use crate::node::Environment;
 use crate::node::runner::Runner;
-
-type Outcome = Result<Installation, Refusal>;
 
 /// Completes the requested swap, refuses it, begins its rehearsal, or returns the obstacle to wait for.
 pub fn attempt<E: Environment>(

@@ -5,7 +5,7 @@
 
 use super::refusal::{Refusal, Stop};
 use crate::guest::{Guest, Saved, Trap, Work};
-use crate::node::runner::subprocess::CopyError;
+use crate::node::runner::subprocess::{CopyError, pack, unpack};
 use crate::node::runner::{CopyMethod, Runner};
 use crate::node::{Environment, Event, Recorder};
 use crate::sandbox::shortage::Watch;
@@ -38,10 +38,17 @@ pub fn save_with<E: Environment>(
     let limit = runner.guest.limits().event_timeout;
     let mut task = |_| {
         runner.core().begin_event();
-        encode(outcome(save(&mut runner.guest)))
+        let mut bytes = Vec::new();
+        let version = outcome(save(&mut runner.guest)).map(|saved| {
+            saved.map(|saved| {
+                bytes = saved.bytes;
+                saved.version
+            })
+        });
+        pack(&version, bytes)
     };
-    Ok(match (subprocess.run)(&mut task, limit) {
-        Ok(output) => decode(output),
+    Ok(match (subprocess.start)(&mut task, limit)().and_then(unpack::<Result<Option<u32>, Refusal>>) {
+        Ok((version, bytes)) => version.map(|version| version.map(|version| Saved { version, bytes })),
         Err(CopyError::TimeLimit) => Err(cannot_save(&format!(
             "`save` did not return within {limit:?} (--event-timeout). To keep the state, try again when the \
              machine is less busy"
@@ -75,27 +82,4 @@ pub fn query<E: Environment, T>(
         Err(trap) if runner.undo_event(mark).and_then(|()| runner.replay()).is_err() => Err(trap),
         result => Ok(result.inspect(|_| runner.record(event))),
     }
-}
-
-/// Serializes the outcome of `save` in the subprocess. The rest of it follows the state's bytes after a line
-/// break, so that a large state need not be moved.
-fn encode(outcome: Result<Option<Saved>, Refusal>) -> Vec<u8> {
-    let mut bytes = Vec::new();
-    let version = outcome.map(|saved| {
-        saved.map(|saved| {
-            bytes = saved.bytes;
-            saved.version
-        })
-    });
-    let rest = format!("\n{}", serde_json::json!(version));
-    bytes.reserve_exact(rest.len());
-    bytes.extend(rest.bytes());
-    bytes
-}
-
-fn decode(mut bytes: Vec<u8>) -> Result<Option<Saved>, Refusal> {
-    let rest = bytes.split_off(bytes.iter().rposition(|byte| *byte == b'\n').unwrap_or(0));
-    let version: Result<Option<u32>, Refusal> =
-        serde_json::from_slice(&rest).map_err(|error| Refusal::CannotCheck(error.to_string()))?;
-    Ok(version?.map(|version| Saved { version, bytes }))
 }

@@ -8,7 +8,7 @@ use std::mem::take;
 use super::admission::Admission;
 use super::crashed::CrashedTask;
 use super::disk::DiskChecks;
-use super::handover::plan::{Accepts, Installation, Plan, StateEditor};
+use super::handover::plan::{Accepts, Baseline, Installation, Plan, StateEditor};
 use super::lost_work::Crashed;
 use super::lost_work::finding::Finding;
 use super::outcome::{Otherwise, SwapEvent, SwapOptions, Swapped};
@@ -106,7 +106,7 @@ pub struct Probation {
     pub fallbacks: Vec<Plugin>,
     /// See [`Installation::baseline`]. It is set only if the last fallback saved the state that the running
     /// instance has loaded.
-    pub baseline: Option<[u8; 32]>,
+    pub baseline: Option<Baseline>,
     /// What a rollback does if the previous version cannot load the state.
     pub otherwise: Otherwise,
     pub began_ns: u64,
@@ -221,7 +221,7 @@ impl Swap {
         &mut self,
         now_ns: u64,
         previous: Plugin,
-        baseline: Option<[u8; 32]>,
+        baseline: Option<Baseline>,
     ) -> Option<Recovery> {
         let (running, otherwise) = (self.request().plugin.digest, self.request().otherwise);
         let (is_other, recovery) = (previous.digest != running, self.recovery.take());
@@ -292,7 +292,7 @@ impl Swap {
         now_ns: u64,
         fallbacks: Vec<Plugin>,
         otherwise: Otherwise,
-        baseline: Option<[u8; 32]>,
+        baseline: Option<Baseline>,
     ) {
         let probation =
             Probation { fallbacks, baseline, otherwise, began_ns: now_ns, old_crashes: 0, retried: None };

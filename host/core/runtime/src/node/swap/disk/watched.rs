@@ -11,7 +11,7 @@ use super::trial::{self, Purpose};
 use crate::guest::{Plugin, Saved};
 use crate::node::Environment;
 use crate::node::runner::Runner;
-use crate::node::runner::copies::snapshot;
+use crate::node::runner::copies::saved_bytes;
 use crate::node::swap::diff::{Loss, contains, list, lost};
 
 /// What a restart of the running version would do wrong.
@@ -82,7 +82,8 @@ fn failed_restart<E: Environment>(
         return Some(FailedRestart::Crash(failure.reason));
     }
     let restarted = trial.state.filter(|_| !trial.is_loading)?;
-    let live = runner.with_running_copy(world, |it| snapshot(it).map(|saved| saved.bytes)).ok()??;
+    let copy = runner.start_running_copy(world, saved_bytes);
+    let (_, live) = runner.join(copy).ok().filter(|(has_state, _)| *has_state)?;
     let live = Saved { bytes: live, ..restarted };
     let loss = differences(&paths, &live, &restarted)?;
     // A plugin that writes in batches is always ahead of its disk while clients write.

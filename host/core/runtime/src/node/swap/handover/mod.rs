@@ -37,13 +37,15 @@ pub(super) fn hand_over<E: Environment>(
         conclusive(runner, format.map_err(|it| Refusal::CannotRead(format!("the new plugin {it}"))))?;
     }
     // 2. Save the running guest, guarded against a trap.
+    let ahead = Search::look_ahead(runner, plan);
     let states = source::states(runner, plan);
     let states = conclusive(runner, states)?;
-    // 3. Look for what that state lacks. A real node does that on another core, during the next two steps.
-    let mut search = Search::start(runner, plan, states.saved.as_deref())?;
+    // 3. Look for what that state lacks. A real node does that on another core, during steps 2 to 5.
+    let mut search = Search::start(runner, plan, states.saved.as_deref(), ahead)?;
     // 4. Start the successor. Its messages and writes stay in the node.
-    let successor = Successor::start(runner, plan, &states);
-    let successor = conclusive(runner, successor)?;
+    // From here on, every path must commit or discard it.
+    let successor =
+        Successor::start(runner, plan, &states).or_else(|refusal| conclusive(runner, Err(refusal)))?;
     // 5. Collect every loss, so that one refusal names all that force would accept.
     let losses = losses(runner, checks, plan, &successor, &mut search);
     let verdict = conclusive(runner, losses).and_then(|losses| {

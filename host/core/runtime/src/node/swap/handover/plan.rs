@@ -32,7 +32,7 @@ pub struct Plan {
     /// Whether a rehearsal has checked the disk, apart from the keys that were written since.
     pub is_rehearsed: bool,
     /// In a rollback, see [`Installation::baseline`].
-    pub baseline: Option<[u8; 32]>,
+    pub baseline: Option<Baseline>,
     pub editor: Option<StateEditor>,
     pub crashed: Crashed,
     /// The result of the last search for lost work.
@@ -90,9 +90,24 @@ pub struct Installation {
     pub accepted: Vec<Loss>,
     /// What the operator should know, although correct plugins cause it too.
     pub notes: Vec<Note>,
-    /// The hash of the successor's first state, if it has sent nothing while it started. While it still saves
-    /// that state, a rollback can use the original one.
-    pub baseline: Option<[u8; 32]>,
+    /// The successor's first state, if it has sent nothing while it started. While it still saves that state, a
+    /// rollback can use the original one.
+    pub baseline: Option<Baseline>,
+}
+
+/// The hashes of a state's data, and of the white space behind it, which holds its types (`wit/state.md`).
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Baseline {
+    pub data: [u8; 32],
+    pub types: [u8; 32],
+}
+
+impl Baseline {
+    pub fn of(saved: &Saved) -> Baseline {
+        let (data, types) = saved.bytes.split_at(saved.bytes.trim_ascii_end().len());
+        let data = blake3::Hasher::new().update(&saved.version.to_le_bytes()).update(data).finalize();
+        Baseline { data: data.into(), types: blake3::hash(types).into() }
+    }
 }
 
 #[derive(Serialize, Deserialize)]

@@ -11,7 +11,7 @@ use super::variables;
 use crate::guest::{Saved, Trap};
 use crate::node::runner::Runner;
 use crate::node::runner::background::Background;
-use crate::node::swap::lost_work::forecast::Changes;
+use crate::node::swap::lost_work::forecast::{Ahead, Changes};
 use crate::node::swap::lost_work::{self, Comparison, Outlook};
 use crate::node::swap::obstacle::Obstacle;
 use crate::node::swap::refusal::{Data, Loss, Refusal, Stop};
@@ -46,10 +46,19 @@ struct Found {
 }
 
 impl Search {
+    /// Starts the part of the search that can run while the guest saves. Its time limit depends on the size of
+    /// the state, so only a rehearsal makes that possible.
+    pub fn look_ahead<E: Environment>(runner: &mut Runner<E>, plan: &Plan) -> Option<Ahead> {
+        let is_possible = plan.is_rehearsed && plan.source == Source::State && runner.can_fork();
+        (is_possible && lost_work::can_act(runner, &plan.survey.work))
+            .then(|| with_replies(runner, |runner| Ahead::start(runner, false)))
+    }
+
     pub fn start<E: Environment>(
         runner: &mut Runner<E>,
         plan: &Plan,
         saved: Option<&Saved>,
+        ahead: Option<Ahead>,
     ) -> Result<Search, Stop> {
         let mut search =
             Search { copy: None, found: Found::default(), toolchain: runner.plugin.toolchain, overdue: None };
@@ -61,11 +70,12 @@ impl Search {
             let callers = callers.map(|names| format!(" in {names}")).unwrap_or_default();
             format!("the host gave up an overdue call to {names}{callers}, {MAY_REPEAT}")
         });
+        let mut ahead = ahead.map(|ahead| ahead.joined(runner));
         if runner.can_fork()
             && (runner.plugin.lists_variables() || lost_work::can_act(runner, &plan.survey.work))
         {
             let find = |runner: &mut Runner<E>| {
-                find(runner, plan, saved)
+                find(runner, plan, saved, ahead.take())
                     .unwrap_or_else(|trap| Found { failure: Some(trap.reason), ..Found::default() })
             };
             let copy = search
@@ -76,7 +86,7 @@ impl Search {
                 search.conclude(found);
             }
         } else {
-            search.found = find(runner, plan, saved)?;
+            search.found = find(runner, plan, saved, ahead)?;
             search.work(plan)?;
         }
         Ok(search)
@@ -150,7 +160,12 @@ impl Search {
     }
 }
 
-fn find<E: Environment>(runner: &mut Runner<E>, plan: &Plan, saved: &Saved) -> Result<Found, Trap> {
+fn find<E: Environment>(
+    runner: &mut Runner<E>,
+    plan: &Plan,
+    saved: &Saved,
+    ahead: Option<Ahead>,
+) -> Result<Found, Trap> {
     let mut found = Found::default();
     if runner.plugin.lists_variables() {
         match saving::query(runner, Event::ListVariables, |guest| guest.variables())? {
@@ -165,15 +180,24 @@ fn find<E: Environment>(runner: &mut Runner<E>, plan: &Plan, saved: &Saved) -> R
         long_polls.filter(|(_, digests)| !polls::are_restarted(runner, &plan.plugin, saved, digests));
     found.calls = awaited.map(|(calls, _)| calls).or_else(|| plan.polls.unconfirmed(runner));
     if found.calls.is_none() || plan.is_overdue {
-        // A task that waits to begin a job may have needed a reply to get there. Without that reply, the
-        // reloaded copy would never reach the job, although the state has all of its data.
-        runner.core().uses_replies = runner.core().calls.has_waiting_jobs();
         let (work, earlier) = (plan.survey.work.clone(), plan.finding.as_deref());
         let has_changed = variables::has_changed(&found.variables);
-        found.comparison =
-            lost_work::compare_copies(runner, &plan.plugin, saved, work, plan.crashed, earlier, has_changed);
-        runner.core().uses_replies = false;
+        // A copy that has started earlier has not reported its variables.
+        let ahead = ahead.filter(|_| !has_changed);
+        let run_ahead = |runner: &mut Runner<E>| ahead.unwrap_or_else(|| Ahead::start(runner, has_changed));
+        found.comparison = with_replies(runner, |runner| {
+            lost_work::compare_copies(runner, &plan.plugin, saved, work, plan.crashed, earlier, run_ahead)
+        });
     }
     found.failure = runner.failure().or(found.failure);
     Ok(found)
+}
+
+/// A task that waits to begin a job may have needed a reply to get there. Without that reply, a reloaded copy
+/// would never reach the job, although the state has all of its data.
+fn with_replies<E: Environment, T>(runner: &mut Runner<E>, run: impl FnOnce(&mut Runner<E>) -> T) -> T {
+    runner.core().uses_replies = runner.core().calls.has_waiting_jobs();
+    let result = run(runner);
+    runner.core().uses_replies = false;
+    result
 }

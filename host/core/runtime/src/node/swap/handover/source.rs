@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::plan::{Plan, Source};
+use super::plan::{Baseline, Plan, Source};
 use crate::guest::{Plugin, Saved};
 use crate::node::Environment;
 use crate::node::runner::Runner;
@@ -39,7 +39,8 @@ pub(super) fn states<E: Environment>(runner: &mut Runner<E>, plan: &Plan) -> Res
             return Err(Refusal::Busy(Obstacle::Busy).into());
         }
     };
-    let is_resuming = plan.baseline.is_some_and(|it| is_untouched(runner) || it == hash(&saved));
+    let is_resuming =
+        plan.baseline.is_some_and(|it| is_untouched(runner) || is_unchanged(runner, it, &saved));
     let loaded = match &plan.editor {
         Some(edit) => {
             let edited = edit(Saved::clone(&saved), &mut |state| reload(runner, &plan.plugin, state));
@@ -64,8 +65,17 @@ fn is_untouched<E: Environment>(runner: &Runner<E>) -> bool {
     runner.recording.as_ref().is_some_and(|recording| recording.inputs == 0)
 }
 
-pub(super) fn hash(saved: &Saved) -> [u8; 32] {
-    blake3::Hasher::new().update(&saved.version.to_le_bytes()).update(&saved.bytes).finalize().into()
+/// Whether the running guest still has the state with which it started.
+fn is_unchanged<E: Environment>(runner: &mut Runner<E>, baseline: Baseline, saved: &Saved) -> bool {
+    let (now, plugin, world) = (Baseline::of(saved), runner.plugin.clone(), runner.core().present());
+    let original = runner.recording.as_ref().and_then(|recording| recording.start.clone());
+    // A guest's first state may repeat the types that it has loaded, although its start hook has changed them.
+    let second_state = |instance: &mut _| snapshot(instance).and_then(|_| snapshot(instance));
+    let mut types_at_start = || {
+        let second = runner.with_reloaded(&plugin, original.as_ref()?, world, second_state)??;
+        Some(Baseline::of(&second).types)
+    };
+    now.data == baseline.data && (now.types == baseline.types || types_at_start() == Some(now.types))
 }
 
 fn reload<E: Environment>(runner: &mut Runner<E>, plugin: &Plugin, saved: Option<&Saved>) -> Option<Saved> {

@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use glomers_protocol::quote;
 
-use super::plan::{Installation, Note, Plan, Purpose, Source};
-use super::source::{States, hash};
+use super::plan::{Baseline, Installation, Note, Plan, Purpose, Source};
+use super::source::States;
 use crate::guest::{Level, Plugin, Saved};
 use crate::node::core::{Gate, Outstanding};
 use crate::node::outbox::Mark;
@@ -199,7 +199,7 @@ impl<E: Environment> Successor<E> {
             _ => Handover::Nothing,
         };
         let first = self.started.as_ref().or(self.loaded.as_deref());
-        let baseline = first.filter(|_| self.source == Source::State && !self.has_sent).map(hash);
+        let baseline = first.filter(|_| self.source == Source::State && !self.has_sent).map(Baseline::of);
         Installation { state, accepted, notes, baseline }
     }
 

@@ -129,11 +129,16 @@ impl Pair<'_> {
         let own = |runner: &mut Runner<E>| {
             started_state(runner, &outgoing, saved).map(|it| lost_paths(saved, &it)).unwrap_or_default()
         };
-        let of_both = found.iter().any(is_by_load).then(|| own(runner));
+        let mut of_both = found.iter().any(is_by_load).then(|| own(runner));
         let is_of_both = |it: &diff::Loss| of_both.as_ref().is_some_and(|paths| paths.contains(&it.path));
         let mut by_hook: Vec<_> =
             found.extract_if(.., |it| !it.is_rounding && (!is_by_load(it) || is_of_both(it))).collect();
         let mut harmless: FxHashSet<_> = by_hook.iter().map(|it| it.path.clone()).collect();
+        // A start that sends may clear the flag or the deadline of that message, if both versions do.
+        if self.has_sent && by_hook.iter().any(|it| it.clears_mark) {
+            let of_both = of_both.get_or_insert_with(|| own(runner));
+            by_hook.retain(|it| !(it.clears_mark && of_both.contains(&it.path)));
+        }
         self.keep_harmful(runner, search, &mut by_hook);
         by_hook.iter().for_each(|loss| _ = harmless.remove(&loss.path));
         found.extend(by_hook);
@@ -205,12 +210,6 @@ impl Pair<'_> {
             let has_advanced =
                 |path: &str| advanced.iter().flatten().any(|outer| diff::contains(outer, path));
             changes.retain(|it| !(it.is_replacement() && has_advanced(&it.path)));
-        }
-        // A start that sends may clear the flag or the deadline of that message, if both versions do.
-        if self.has_sent && changes.iter().any(|it| it.clears_mark) {
-            let outgoing = runner.plugin.clone();
-            let own = started_state(runner, &outgoing, saved).map(|it| lost_paths(saved, &it));
-            changes.retain(|it| !(it.clears_mark && own.as_ref().is_some_and(|own| own.contains(&it.path))));
         }
         // An entry has expired if an earlier start would keep it.
         if !changes.is_empty()

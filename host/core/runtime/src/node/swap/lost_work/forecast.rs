@@ -10,7 +10,7 @@ use crate::guest::{Plugin, Saved, Trap, Work};
 use crate::node::calls::{Due, is_service};
 use crate::node::core::VirtualWorld;
 use crate::node::runner::Runner;
-use crate::node::runner::copies::{Instance, NoCopy, snapshot};
+use crate::node::runner::copies::{Instance, NoCopy, RunningCopy, saved_bytes, snapshot};
 use crate::node::swap::diff::{container, differences, is_permutation};
 use crate::node::task_names::{Counts, count_tasks, summarize};
 use crate::node::{Environment, Event};
@@ -194,25 +194,42 @@ pub fn started_state<E: Environment>(
     })?
 }
 
-/// Runs a copy of the running instance, which has saved `saved`, ahead.
-pub fn forecast_running<E: Environment>(
-    runner: &mut Runner<E>,
-    saved: &Saved,
-    world: VirtualWorld,
-    with_variables: bool,
-) -> Result<Forecast, NoCopy> {
-    let plugin = runner.plugin.clone();
-    runner.core().state_bytes = saved.bytes.len();
-    runner.with_running_copy(world, |copy| {
-        let mut forecast = Forecast { budget: 1, ..Forecast::new(&plugin) };
-        forecast.has_trapped = copy.set_probation(false).is_err();
-        copy.host().core.send_withheld();
-        copy.host().core.remove_barrier();
-        forecast.run_until(copy, STEPS);
-        let changes = forecast.changes_now(copy, saved).unwrap_or_default();
-        let variables = (with_variables && !forecast.has_trapped).then(|| copy.variables().ok()?).flatten();
-        Forecast { changes, variables, ..forecast }
-    })
+/// A copy of the running instance that runs ahead. It does not need the saved state until it has ended.
+pub struct Ahead {
+    pub world: VirtualWorld,
+    /// The flag says whether the copy has saved its last state.
+    copy: RunningCopy<(Forecast, bool)>,
+}
+
+impl Ahead {
+    pub fn start<E: Environment>(runner: &mut Runner<E>, with_variables: bool) -> Ahead {
+        let (plugin, world) = (runner.plugin.clone(), runner.core().present());
+        let copy = runner.start_running_copy(world, |copy| {
+            let mut forecast = Forecast { budget: 1, ..Forecast::new(&plugin) };
+            forecast.has_trapped = copy.set_probation(false).is_err();
+            copy.host().core.send_withheld();
+            copy.host().core.remove_barrier();
+            forecast.run_until(copy, STEPS);
+            let (has_state, state) =
+                if forecast.has_trapped { Default::default() } else { saved_bytes(copy) };
+            let variables =
+                (with_variables && !forecast.has_trapped).then(|| copy.variables().ok()?).flatten();
+            ((Forecast { variables, ..forecast }, has_state), state)
+        });
+        Ahead { world, copy }
+    }
+
+    /// Waits for the copy. Only the process that has started it can do that.
+    pub fn joined<E: Environment>(self, runner: &mut Runner<E>) -> Ahead {
+        Ahead { copy: RunningCopy::Finished(runner.join(self.copy)), ..self }
+    }
+
+    /// The copy's forecast, with its changes since the running instance has saved `saved`.
+    pub fn forecast<E: Environment>(self, runner: &mut Runner<E>, saved: &Saved) -> Result<Forecast, NoCopy> {
+        let ((forecast, has_state), bytes) = runner.join(self.copy)?;
+        let changes = if has_state { changes(saved, &Saved { bytes, ..*saved }) } else { Changes::new() };
+        Ok(Forecast { changes, ..forecast })
+    }
 }
 
 /// Returns the differences between two states, by path. A change inside an array counts as a change of the

@@ -15,7 +15,7 @@ pub(super) mod traffic;
 use serde::{Deserialize, Serialize};
 
 use self::finding::{Finding, LostWork};
-use self::forecast::{Changes, Forecast, STEPS, changes};
+use self::forecast::{Ahead, Changes, Forecast, STEPS, changes};
 use super::schedule::Peers;
 use crate::guest::{Plugin, Saved, Work};
 use crate::node::core::{Core, VirtualWorld};
@@ -85,9 +85,9 @@ pub(super) fn compare_copies<E: Environment>(
     mut work: Vec<Work>,
     crashed: Crashed,
     earlier: Option<&Finding>,
-    with_variables: bool,
+    run_ahead: impl FnOnce(&mut Runner<E>) -> Ahead,
 ) -> Comparison {
-    let (outgoing, world) = (runner.plugin.clone(), runner.core().present());
+    let outgoing = runner.plugin.clone();
     // Ignore the handlers whose requests have failed. They block the swap only if they have effects in the
     // copy.
     let core = runner.core();
@@ -99,8 +99,10 @@ pub(super) fn compare_copies<E: Environment>(
     // A plugin without `handover` may have hidden work: it does not list its runtime's timers, and its
     // `load` may repeat the calls of `init`.
     let is_opaque = !outgoing.has_handover();
-    let copy =
-        can_act(runner, work).then(|| forecast::forecast_running(runner, saved, world, with_variables));
+    runner.core().state_bytes = saved.bytes.len();
+    let ahead = can_act(runner, work).then(|| run_ahead(runner));
+    let world = ahead.as_ref().map_or_else(|| runner.core().present(), |ahead| ahead.world);
+    let copy = ahead.map(|ahead| ahead.forecast(runner, saved));
     let lacks_copy = matches!(copy, Some(Err(NoCopy::Impossible)));
     let unchecked =
         copy.as_ref().and_then(|copy| copy.as_ref().unwrap_or(&Forecast::of_work(&[], false)).unchecked());

@@ -10,7 +10,7 @@ use crate::node::runner::Runner;
 use crate::node::swap::crashed::Risk;
 use crate::node::swap::drain::hold;
 use crate::node::swap::handover::hand_over;
-use crate::node::swap::handover::plan::{Plan, Purpose, Source, Survey};
+use crate::node::swap::handover::plan::{Baseline, Plan, Purpose, Source, Survey};
 use crate::node::swap::obstacle::Obstacle;
 use crate::node::swap::outcome::Otherwise;
 use crate::node::swap::refusal::Refusal;
@@ -128,7 +128,7 @@ fn discard_state<E: Environment>(
     Ok(has_started)
 }
 
-fn baseline<E: Environment>(swap: &Swap, runner: &mut Runner<E>) -> Option<[u8; 32]> {
+fn baseline<E: Environment>(swap: &Swap, runner: &mut Runner<E>) -> Option<Baseline> {
     swap.probation
         .as_ref()?
         .baseline
