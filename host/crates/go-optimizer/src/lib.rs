@@ -8,6 +8,7 @@
 mod bulk;
 mod function;
 mod loops;
+mod table;
 #[cfg(test)]
 mod tests;
 mod writer;
@@ -19,7 +20,7 @@ use wasmparser::{Chunk, CodeSectionReader, KnownCustom, Parser, Payload, TypeRef
 
 use self::function::Function;
 
-/// The optimizer's version, which is part of every cache key. Increase it when the output changes.
+/// The optimizer's version, which is part of every cache key. Increase it when earlier output must not be used.
 pub const VERSION: u32 = 1;
 
 /// The minor versions of Go 1 whose runtime is known to resume functions only where `Function::is_entry`
@@ -27,11 +28,13 @@ pub const VERSION: u32 = 1;
 pub const KNOWN_VERSIONS: RangeInclusive<u32> = 21..=26;
 
 /// Rewrites a Go module, or the Go modules of a component. Returns `None` if there is none, or if the input
-/// is malformed.
-pub fn optimize(wasm: &[u8]) -> Option<Vec<u8>> {
+/// is malformed. For the baseline compiler, it also makes the module faster to compile.
+pub fn optimize(wasm: &[u8], is_for_baseline: bool) -> Option<Vec<u8>> {
+    let (version, mut imported) = (go_version(wasm), 0);
+    let without_table = (is_for_baseline && version.is_some()).then(|| table::replace(wasm)).flatten();
+    let wasm = without_table.as_deref().unwrap_or(wasm);
     let (mut parser, mut offset) = (Parser::new(0), 0);
     let (mut output, mut is_changed) = (Vec::with_capacity(wasm.len()), false);
-    let (version, mut imported) = (go_version(wasm), 0);
     loop {
         let Chunk::Parsed { mut consumed, payload } = parser.parse(wasm.get(offset..)?, true).ok()? else {
             return None;
@@ -58,7 +61,7 @@ pub fn optimize(wasm: &[u8]) -> Option<Vec<u8>> {
             Payload::ModuleSection { unchecked_range, .. } => {
                 consumed += unchecked_range.len();
                 let module = wasm.get(unchecked_range).filter(|module| Parser::is_core_wasm(module))?;
-                replacement = optimize(module).map(|module| {
+                replacement = optimize(module, is_for_baseline).map(|module| {
                     let mut section = vec![wasm[offset]];
                     module.encode(&mut section);
                     section

@@ -75,7 +75,7 @@ fn outcomes(engine: &Engine, wasm: &[u8], pcs: &[usize]) -> Vec<(Option<u32>, bl
 }
 
 fn assert_same(engine: &Engine, wasm: &[u8], pcs: &[usize]) {
-    let optimized = optimize(wasm).unwrap();
+    let optimized = optimize(wasm, false).unwrap();
     let has_table = |wasm: &[u8]| {
         wasmparser::Parser::new(0).parse_all(wasm).any(|payload| match payload.unwrap() {
             wasmparser::Payload::CodeSectionEntry(body) => {
@@ -120,9 +120,51 @@ fn copies_and_fills_of_every_short_length_write_the_same_bytes() {
 
 #[test]
 fn other_modules_and_other_forms_stay_as_they_are() {
-    assert_eq!(optimize(&wat::parse_str("(module (func))").unwrap()), None);
+    assert_eq!(optimize(&wat::parse_str("(module (func))").unwrap(), false), None);
     let wasm = module("go1.26.3", &["br $s1".to_owned(), "i32.const 7 return".to_owned()]);
     let engine = Sandbox::new().unwrap().engine().clone();
-    assert_eq!(outcomes(&engine, &optimize(&wasm).unwrap(), &[0])[0].0, Some(7));
-    (0..wasm.len()).for_each(|length| _ = optimize(&wasm[..length]));
+    assert_eq!(outcomes(&engine, &optimize(&wasm, false).unwrap(), &[0])[0].0, Some(7));
+    (0..wasm.len()).for_each(|length| _ = optimize(&wasm[..length], true));
+}
+
+/// A module whose function `run` calls the position in the table that its argument gives.
+fn module_with_table(fields: &str) -> Vec<u8> {
+    let text = format!(
+        r#"(module (@producers (language "Go" "go1.26.3")) (type $go (func (param i32) (result i32)))
+        (memory (export "memory") 1) (table 8 funcref) (elem (i32.const 2) $double $other $run $negate)
+        (func $double (type $go) (i32.mul (local.get 0) (i32.const 2)))
+        (func $negate (type $go) (i32.sub (i32.const 0) (local.get 0)))
+        (func $other (result i32) (i32.const 7))
+        (func $run (export "run") (type $go) (call_indirect (type $go) (i32.const 5) (local.get 0))) {fields})"#
+    );
+    wat::parse_str(text).unwrap()
+}
+
+fn has_elements(wasm: &[u8]) -> bool {
+    wasmparser::Parser::new(0)
+        .parse_all(wasm)
+        .any(|it| matches!(it, Ok(wasmparser::Payload::ElementSection(_))))
+}
+
+#[test]
+fn indirect_calls_have_the_same_results_without_the_table() {
+    let (sandbox, wasm, positions) = (Sandbox::new().unwrap(), module_with_table(""), Vec::from_iter(0..10));
+    let (replaced, expected) =
+        (optimize(&wasm, true).unwrap(), outcomes(sandbox.engine(), &wasm, &positions));
+    assert!(!has_elements(&replaced) && has_elements(&optimize(&wasm, false).unwrap()));
+    assert_eq!(expected.iter().filter(|(result, _)| result.is_some()).count(), 3);
+    assert_eq!(outcomes(sandbox.engine(), &replaced, &positions), expected);
+    (0..wasm.len()).for_each(|length| _ = super::table::replace(&wasm[..length]));
+}
+
+#[test]
+fn a_table_that_has_other_uses_stays() {
+    for fields in [
+        r#"(export "table" (table 0))"#,
+        "(func (result i32) (call_indirect (result i32) (i32.const 3)))",
+        "(func (table.set (i32.const 2) (ref.null func)))",
+        "(elem (i32.const 0) $double)",
+    ] {
+        assert!(has_elements(&optimize(&module_with_table(fields), true).unwrap()), "{fields}");
+    }
 }

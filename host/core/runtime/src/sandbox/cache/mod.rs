@@ -45,7 +45,7 @@ use super::{async_abi, engine, interpreter, segments};
 mod go {
     pub const VERSION: u32 = 0;
 
-    pub fn optimize(_wasm: &[u8]) -> Option<Vec<u8>> {
+    pub fn optimize(_wasm: &[u8], _is_for_baseline: bool) -> Option<Vec<u8>> {
         None
     }
 }
@@ -211,7 +211,7 @@ fn compile<T: Send>(
 ) -> wasmtime::Result<T> {
     let optimized = |wasm: &[u8]| {
         let merged = if engine.get_memory_init_cow() { None } else { segments::merge(wasm) };
-        let faster = go::optimize(merged.as_deref().unwrap_or(wasm)).or(merged);
+        let faster = go::optimize(merged.as_deref().unwrap_or(wasm), is_baseline(engine)).or(merged);
         faster.and_then(|faster| compiler(&faster).ok()).map_or_else(|| compiler(wasm), Ok)
     };
     let attempts = || {
