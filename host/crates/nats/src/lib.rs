@@ -12,6 +12,7 @@ pub mod connection;
 mod counters;
 mod credentials;
 mod duplicates;
+mod executor;
 pub mod fragments;
 mod health;
 mod http;
@@ -76,10 +77,10 @@ pub fn serve(
     options: Options,
     process: process::Options,
 ) -> Result<End> {
-    runtime()?.block_on(serve::serve(plugin, member, options, process))
+    executor::run(serve::serve(plugin, member, options, process))?
 }
 
-/// Builds the Tokio runtime for the NATS connection and its background tasks.
+/// Builds the Tokio runtime for a client's NATS connection and its background tasks.
 pub fn runtime() -> Result<tokio::runtime::Runtime> {
     Ok(tokio::runtime::Builder::new_multi_thread()
         .worker_threads(2)

@@ -1,7 +1,4 @@
 //! The event loop of the NATS driver. It delivers messages, service replies and timers to one node.
-//!
-//! The node runs on the calling thread. The connection and the services run on other threads, so the client
-//! still responds to the server's pings while the plugin handles a slow event.
 
 mod clients;
 mod formats;
@@ -32,6 +29,7 @@ use tokio::time::sleep_until;
 use self::formats::{Formats, Verdict};
 use self::upgrades::OpenUpgrade;
 use super::access::{Access, Events, server_name};
+use super::executor::in_next_turn;
 use super::health::Health;
 use super::http::Endpoint;
 use super::inbox::Inbox;
@@ -288,7 +286,7 @@ impl Server {
                 disk = ready.transpose()?;
             }
             self.record_idle();
-            let woken = self.wait(&version, disk.as_ref(), stopped, ends_at).await;
+            let woken = in_next_turn(self.wait(&version, disk.as_ref(), stopped, ends_at)).await;
             let began = Instant::now();
             self.health.lock().busy_since = Some(began);
             if let Woken::Stop = woken {

@@ -6,11 +6,14 @@
 //! Servers, nodes and clients share this machine, so what counts is the ratio to the plain client, which is asked in turn with
 //! the others, round by round. Each figure is the median over the rounds.
 
+mod plain;
+
 use std::path::Path;
 use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::SeqCst;
+use std::thread;
 use std::time::Instant;
 
 use async_nats::{Client, HeaderMap};
@@ -21,7 +24,10 @@ use glomers_nats::{Access, runtime};
 use glomers_test_support::host_executable;
 use glomers_test_support::process::Process;
 use glomers_test_support::servers::{PASSWORD, Servers, USER};
+use tokio::runtime::Runtime;
 use tokio::sync::mpsc;
+
+use self::plain::Connection;
 
 const ROUNDS: usize = 7;
 
@@ -35,10 +41,13 @@ const UNDER_WAY: usize = 64;
 /// Asks for something once, and returns when it is done.
 type Ask = Box<dyn Fn() -> BoxFuture<'static, ()>>;
 
+/// Returns the seconds for one request, and the requests a second.
+type Measure = Box<dyn FnMut(&Runtime) -> [f64; 2]>;
+
 struct Contestant {
     name: &'static str,
-    ask: Ask,
-    /// By round: seconds for one request, and requests a second.
+    measure: Measure,
+    /// The result of each round.
     figures: Vec<[f64; 2]>,
 }
 
@@ -53,12 +62,11 @@ fn main() {
             tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).expect("there is a directory");
         let nodes = start_nodes(&servers, data.path());
         println!("{count} NATS server{}, {} nodes", if count == 1 { "" } else { "s" }, nodes.len());
-        runtime().expect("threads can be started").block_on(async {
-            for mut contestants in [messages(&servers).await, agreement(&servers).await] {
-                compare(&mut contestants).await;
-                tell(&contestants);
-            }
-        });
+        let runtime = runtime().expect("threads can be started");
+        for mut contestants in [messages(&servers.urls()[0]), runtime.block_on(agreement(&servers))] {
+            compare(&mut contestants, &runtime);
+            tell(&contestants);
+        }
     }
 }
 
@@ -85,29 +93,19 @@ async fn connect(servers: &Servers) -> Client {
 }
 
 /// A message there and an answer back.
-async fn messages(servers: &Servers) -> Vec<Contestant> {
-    let (client, other) = (connect(servers).await, connect(servers).await);
-    let mut asked = other.subscribe("plain").await.expect("it is connected");
-    tokio::spawn(async move {
-        while let Some(message) = asked.next().await {
-            let reply = message.reply.expect("somebody waits");
-            other.publish(reply, message.payload).await.expect("it is connected");
+fn messages(url: &str) -> Vec<Contestant> {
+    let mut responder = Connection::subscribe(url, "plain");
+    thread::spawn(move || {
+        while let Some((reply, body)) = responder.receive() {
+            responder.publish(&reply, &body.replacen("echo", "echo_ok", 1));
         }
     });
-    let numbers = Arc::new(AtomicU64::new(0));
-    let request = |subject: &'static str, body: fn(u64) -> String| -> Ask {
-        let (client, numbers) = (client.clone(), Arc::clone(&numbers));
-        Box::new(move || {
-            let (client, body) = (client.clone(), body(numbers.fetch_add(1, SeqCst)));
-            Box::pin(async move { while !is_answered(&client, subject, &body).await {} })
-        })
-    };
-    let echo = |number: u64| format!(r#"{{"type":"echo","msg_id":1,"echo":"Please echo {number}"}}"#);
-    let broadcast = |number: u64| format!(r#"{{"type":"broadcast","msg_id":1,"message":{number}}}"#);
+    let echo = |number: u64| format!(r#"{{"type":"echo","echo":"Please echo {number}"}}"#);
+    let broadcast = |number: u64| format!(r#"{{"type":"broadcast","message":{number}}}"#);
     vec![
-        Contestant::new("a plain client answers", request("plain", echo)),
-        Contestant::new("echo", request("echo.n1", echo)),
-        Contestant::new("broadcast", request("broadcast.n1", broadcast)),
+        Contestant::of_subject("a plain client answers", url, "plain", echo),
+        Contestant::of_subject("echo", url, "echo.n1", echo),
+        Contestant::of_subject("broadcast", url, "broadcast.n1", broadcast),
     ]
 }
 
@@ -167,28 +165,52 @@ async fn agreement(servers: &Servers) -> Vec<Contestant> {
 
 impl Contestant {
     fn new(name: &'static str, ask: Ask) -> Contestant {
-        Contestant { name, ask, figures: Vec::new() }
+        let measure = move |runtime: &Runtime| {
+            figures(|count, under_way| {
+                let asked = stream::iter(0..count).map(|_| ask()).buffer_unordered(under_way);
+                runtime.block_on(asked.for_each(|()| std::future::ready(())));
+            })
+        };
+        Contestant { name, measure: Box::new(measure), figures: Vec::new() }
     }
 
-    async fn measure(&self) -> [f64; 2] {
-        let mut alone = Vec::new();
-        for _ in 0..ALONE {
-            let began = Instant::now();
-            (self.ask)().await;
-            alone.push(began.elapsed().as_secs_f64());
-        }
-        let began = Instant::now();
-        let asked = stream::iter(0..TOGETHER).map(|_| (self.ask)()).buffer_unordered(UNDER_WAY);
-        asked.for_each(|()| std::future::ready(())).await;
-        [median(alone), TOGETHER as f64 / began.elapsed().as_secs_f64()]
+    fn of_subject(
+        name: &'static str,
+        url: &str,
+        subject: &'static str,
+        body: fn(u64) -> String,
+    ) -> Contestant {
+        let (mut client, mut number) = (Connection::subscribe(url, &format!("_INBOX.{subject}.*")), 0);
+        let mut ask = move |count: usize, under_way: usize| {
+            for step in 0..count + under_way {
+                if step >= under_way {
+                    assert!(client.receive().is_some_and(|(_, reply)| reply.contains("_ok")));
+                }
+                if step < count {
+                    number += 1;
+                    client.publish(&format!("{subject} _INBOX.{subject}.{number}"), &body(number));
+                }
+            }
+        };
+        Contestant { name, measure: Box::new(move |_| figures(&mut ask)), figures: Vec::new() }
     }
 }
 
+/// `ask` makes a number of requests, of which a second number is under way at once.
+fn figures(mut ask: impl FnMut(usize, usize)) -> [f64; 2] {
+    let mut seconds = |count, under_way| {
+        let began = Instant::now();
+        ask(count, under_way);
+        began.elapsed().as_secs_f64()
+    };
+    [median((0..ALONE).map(|_| seconds(1, 1)).collect()), TOGETHER as f64 / seconds(TOGETHER, UNDER_WAY)]
+}
+
 /// One round more than counts: the first finds nothing warm.
-async fn compare(contestants: &mut [Contestant]) {
+fn compare(contestants: &mut [Contestant], runtime: &Runtime) {
     for round in 0..=ROUNDS {
         for contestant in &mut *contestants {
-            let figures = contestant.measure().await;
+            let figures = (contestant.measure)(runtime);
             if round > 0 {
                 contestant.figures.push(figures);
             }
