@@ -1,7 +1,13 @@
 //! `host shrink`: the smallest run that shows the same anomaly.
 
 use std::process::Command;
+use std::sync::{Arc, Mutex};
 
+use glomers_campaign::counterexample::what_is_wrong;
+use glomers_campaign::subject::plugin::PluginSource;
+use glomers_campaign::{Campaign, Event, Files, Goal, Plan, Request, SHRINK_TIME};
+use glomers_search::shrink::Candidate;
+use glomers_simulator::random::Seed;
 use glomers_test_support::host_executable;
 use glomers_test_support::plugins::plugins;
 use glomers_test_support::runs::{Finished, test, test_with};
@@ -97,6 +103,31 @@ fn a_plugin_that_dies_is_shrunk_to_what_kills_it() {
         shrunk("-w echo --plugin saboteur --set fault=die --node-count 1 --rate 50 --time-limit 5 --seed 1");
     // It dies of its 21st request; `init` is none.
     is_minimal(&told, &scenario, "node-died", 21);
+}
+
+#[test]
+fn a_run_is_cut_at_its_first_anomaly_and_no_sooner() {
+    let store = tempfile::tempdir().unwrap();
+    // The plugin dies of its 21st request.
+    for (time_limit, is_early) in [(60.0, true), (0.6, false)] {
+        let spec = format!("-w echo --set fault=die --node-count 1 --rate 50 --time-limit {time_limit}");
+        let source = Arc::new(PluginSource(plugins().join("saboteur.wasm").display().to_string()));
+        let plan =
+            Plan::new(Request::new(source, spec.parse().unwrap(), store.path()), Goal::Test, &Files).unwrap();
+        let test = plan.trial.test_of(Seed(1));
+        let (outcome, loads_ns) = (plan.trial.run_as(&test, &mut |_| {}), Mutex::new(Vec::new()));
+        let listener = |event: Event<'_>| {
+            if let Event::Shrinking(size) = event {
+                loads_ns.lock().unwrap().push(size.load_ns);
+            }
+            Ok(())
+        };
+        let (run, problem) = (Candidate::of(&test, &outcome), what_is_wrong(&outcome).unwrap());
+        let small =
+            Campaign::new(&plan).reporting_to(&listener).shrink(run, &problem, 100 * SHRINK_TIME).unwrap();
+        assert_eq!(loads_ns.lock().unwrap()[0] < test.time_limit_ns, is_early);
+        assert_eq!(small.shrunk.candidate.size().operations, 21);
+    }
 }
 
 #[test]

@@ -222,6 +222,15 @@ const BUSY_LOG: Series = Series {
     ..SEARCH
 };
 
+const SINGLE_LOG: &[Series] = &[
+    Series { flags: "--time-limit 0.03", ..SHORT },
+    Series {
+        flags: "--key-count 1 --max-writes-per-key 200 --rate 20000 --time-limit 0.1",
+        seeds: 1,
+        ..BUSY_LOG
+    },
+];
+
 const SHARED_LOG: &[Series] = &[Series { flags: "--time-limit 0.03", ..SHORT }, BUSY_LOG];
 
 /// A series of long transactions that conflict on a few keys, which exposes isolation anomalies.
@@ -438,14 +447,8 @@ pub const CHALLENGES: &[Challenge] = &[
         title: "Single-Node Kafka-Style Log",
         plugin: "kafka",
         flags: "-w kafka --node-count 1 --concurrency 2n --time-limit 20 --rate 1000",
-        further: &[
-            Series { flags: "--time-limit 0.03", ..SHORT },
-            Series {
-                flags: "--key-count 1 --max-writes-per-key 200 --rate 20000 --time-limit 0.1",
-                seeds: 1,
-                ..BUSY_LOG
-            },
-        ],
+        first: SINGLE_LOG,
+        further: SINGLE_LOG,
         ..PLAIN
     },
     Challenge {

@@ -26,6 +26,9 @@ use super::{MAX_EVENTS, Outcome, Runner};
 /// The resolution of the binary search for the shortest load: 1 ms.
 const RESOLUTION_NS: u64 = 1_000_000;
 
+/// The number of loads at which a run is cut. Each is a quarter of the next.
+const CUTS: u32 = 5;
+
 /// The number of other seeds to try, in case different random numbers let a run fail with fewer operations.
 const OTHER_SEEDS: u64 = 32;
 
@@ -224,6 +227,10 @@ impl<'a> Shrinker<'a> {
         if skips_invariants {
             self.best.test.inspection.invariants = Arc::default();
         }
+        if self.attempts.are_parallel() {
+            self.cut();
+            self.take_first(self.best.on_one_link());
+        }
         if matches!(self.problem.kind, Anomaly::NoProgress | Anomaly::NotConverged) {
             self.reduce_with_short_recovery();
         }
@@ -234,6 +241,18 @@ impl<'a> Shrinker<'a> {
             (self.best, is_minimal) = (first, false);
         }
         Shrunk { candidate: self.best, runs: self.runs.into_inner(), is_minimal }
+    }
+
+    /// Ends the load soon after the first anomaly. It tries the shortest loads first, so an early anomaly costs no
+    /// long run.
+    fn cut(&mut self) {
+        let ends_ns = (1..=CUTS).rev().map(|cut| self.best.test.time_limit_ns >> (2 * cut));
+        for end_ns in Vec::from_iter(ends_ns) {
+            let shorter = self.best.ending_at(end_ns);
+            if shorter.size().operations > 0 && self.take(shorter) {
+                return;
+            }
+        }
     }
 
     /// Shrinks with a short recovery time, which is faster. The result is kept only if it also fails with the
@@ -520,6 +539,7 @@ impl<'a> Shrinker<'a> {
 
     /// Tries fewer nodes, workers, fault targets and transaction steps.
     fn simplify(&mut self) {
+        self.take_first(self.best.on_one_link());
         for node in (0..self.best.test.options.nodes.len()).rev() {
             self.take_if_possible(self.best.without_node(node));
         }

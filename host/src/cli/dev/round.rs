@@ -92,6 +92,8 @@ struct SeedResult {
     endless_ns: Option<u64>,
     /// Whether a node exceeded the event timeout.
     is_hanging: bool,
+    /// The problem and the schedule of a whole run that can be shrunk, so that it need not be repeated.
+    failure: Option<(Problem, Candidate)>,
 }
 
 impl SeedResult {
@@ -177,7 +179,7 @@ impl Rounds {
         is_watched: bool,
         interrupt: &Interrupt,
     ) -> Result<Explanation> {
-        let SelectedRun { job, result, has_passed } = shown;
+        let SelectedRun { job, mut result, has_passed } = shown;
         let trial = &job.plan.trial;
         let unshrunk = |finding: String| {
             let next_steps = format!("  replay: {}", job.replay(result.seed));
@@ -201,21 +203,22 @@ impl Rounds {
                 format!("{reason}\n  The remaining tests were skipped, because the node does not return.");
             return Ok(Explanation { failure: Some(unshrunk(text)), recording: None });
         }
-        let test = trial.test_of(result.seed);
-        let outcome = trial.run_as(&test, &mut |_| {});
-        let is_shown = |problem: &Problem| {
-            result.verdict > Verdict::Missed
-                && outcome.results.valid == Valid::False
-                && why_large(problem).is_none()
-        };
-        let problem = what_is_wrong(&outcome).filter(is_shown);
-        let Some(problem) = problem else {
-            let failure = (!has_passed).then(|| unshrunk(job.reason(&test, result.verdict, &outcome)));
-            let record = move || job.record(&test, &result, outcome);
-            return Ok(Explanation { failure, recording: Some(Box::new(record)) });
+        let (problem, candidate) = match result.failure.take() {
+            Some(failure) => failure,
+            None => {
+                let test = trial.test_of(result.seed);
+                let outcome = trial.run_as(&test, &mut |_| {});
+                let Some(failure) = shrinkable(&test, result.verdict, &outcome) else {
+                    let failure =
+                        (!has_passed).then(|| unshrunk(job.reason(&test, result.verdict, &outcome)));
+                    let record = move || job.record(&test, &result, outcome);
+                    return Ok(Explanation { failure, recording: Some(Box::new(record)) });
+                };
+                failure
+            }
         };
         let campaign = Campaign::new(&job.plan).interrupted_by(interrupt.cancel_flag());
-        let small = campaign.shrink(Candidate::of(&test, &outcome), &problem, SHRINK_BUDGET)?;
+        let small = campaign.shrink(candidate, &problem, SHRINK_BUDGET)?;
         let folder = &small.kept.folder;
         if let Some(old) = self.kept.replace(folder.clone()).filter(|old| old.parent() == folder.parent()) {
             // Ignore errors, since the user may have deleted the old run already.
@@ -225,6 +228,13 @@ impl Rounds {
         let recording = small.kept.recording.map(|recording| Box::new(|| Ok(recording)) as PendingRecording);
         Ok(Explanation { failure, recording })
     }
+}
+
+/// The problem and the schedule of a run that shrinking can explain.
+fn shrinkable(test: &Test, verdict: Verdict, outcome: &Outcome) -> Option<(Problem, Candidate)> {
+    let is_invalid = verdict > Verdict::Missed && outcome.results.valid == Valid::False;
+    let problem = what_is_wrong(outcome).filter(|problem| is_invalid && why_large(problem).is_none())?;
+    Some((problem, Candidate::of(test, outcome)))
 }
 
 impl Job {
@@ -263,12 +273,14 @@ impl Job {
         let run = |seed: Seed| {
             let ends_at_crash = self.plan.criteria.expected_anomaly().is_none();
             let test = Test { max_events: MAX_EVENTS, ends_at_crash, ..trial.test_of(seed) };
-            let RunResult { outcome: Outcome { run, results, .. }, verdict } =
-                Campaign::new(&self.plan).run(&test, &mut |_| {});
-            let is_endless = run.events >= MAX_EVENTS;
+            let RunResult { outcome, verdict } = Campaign::new(&self.plan).run(&test, &mut |_| {});
+            let is_endless = outcome.run.events >= MAX_EVENTS;
+            let is_whole = !is_endless && outcome.run.crashes.is_empty();
+            let failure = is_whole.then(|| shrinkable(&trial.test_of(seed), verdict, &outcome)).flatten();
+            let Outcome { run, results, .. } = outcome;
             let is_hanging = run.crash_by(TrapCause::EventTimeout).is_some();
             let endless_ns = is_endless.then(|| run.ended_ns.saturating_sub(run.load_began_ns));
-            SeedResult { seed, verdict, results, endless_ns, is_hanging }
+            SeedResult { seed, verdict, results, endless_ns, is_hanging, failure }
         };
         let seeds = self.seeds.clone().into_par_iter();
         seeds.filter_map(|seed| (!interrupt.is_pending()).then(|| run(seed))).collect()

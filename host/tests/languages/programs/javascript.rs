@@ -162,3 +162,38 @@ fn handlers_interleave_at_asynchronous_file_calls() {
         session.expect(1, &format!("{test} concurrent"), &program);
     });
 }
+
+/// Forwards each value once, along a tree of the nodes' numbers.
+const TREE_BROADCAST: &str = r#"const seen = new Set();
+let peers;
+require("readline").createInterface({ input: process.stdin }).on("line", (line) => {
+  const { src, dest, body } = JSON.parse(line);
+  const send = (to, fields) => console.log(JSON.stringify({ src: dest, dest: to, body: fields }));
+  const parent = (name) => `n${(name.slice(1) - 1) >> 1}`;
+  if (body.type === "init") peers = body.node_ids.filter((name) => name === parent(dest) || parent(name) === dest);
+  if (body.type === "broadcast" && !seen.has(body.message)) {
+    seen.add(body.message);
+    for (const peer of peers) if (peer !== src) send(peer, { type: "broadcast", message: body.message });
+  }
+  if (body.msg_id) send(src, { type: body.type + "_ok", in_reply_to: body.msg_id, messages: body.type === "read" ? [...seen] : undefined });
+});
+"#;
+
+#[test]
+#[ignore = "suite: js-programs"]
+fn a_message_that_is_lost_deep_in_a_tree_needs_two_nodes() {
+    with_language("js", |_| {
+        let session = Session::new();
+        session.write("main.js", TREE_BROADCAST);
+        let schedule = [
+            serde_json::json!({"at": 0.1, "node": "n11", "f": "broadcast", "value": 1}),
+            serde_json::json!({"message": "n5 -> n2", "nth": 1, "lost": true}),
+        ];
+        let scenario =
+            serde_json::json!({"test": "-w broadcast --node-count 12 --time-limit 1", "schedule": schedule});
+        session.write("lost.json", &scenario.to_string());
+        session.expect(1, "test --program main.js --schedule lost.json", session.path());
+        let text = session.expect(0, "shrink store/latest --budget 1h", session.path());
+        assert!(text.contains("to 1 operation, 0 faults, 1 message fault, 2 nodes"), "{text}");
+    });
+}

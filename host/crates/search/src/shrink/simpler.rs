@@ -18,6 +18,10 @@ const LONG_PAUSE_NS: u64 = 8_000 * NS_PER_MS;
 /// If a crash keeps more writes than this, they are removed in chunks instead of one at a time.
 const MAX_WRITE_CHUNKS: usize = 16;
 
+/// A cluster with more nodes than this is also tried on a single link, for at most [`MAX_LINKS`] links.
+const SMALL_CLUSTER: usize = 5;
+const MAX_LINKS: usize = 4;
+
 impl Candidate {
     /// Ends the load at `end_ns`, and drops the operations and faults that begin then or later.
     pub(super) fn ending_at(&self, end_ns: u64) -> Candidate {
@@ -129,6 +133,39 @@ impl Candidate {
         });
         smaller.entries = entries.collect();
         smaller.if_possible()
+    }
+
+    /// The variants of a large cluster in which its first two nodes stand for the ends of a disturbed link. Such a
+    /// cluster often routes by position, so removing nodes one at a time would move the messages off that link.
+    pub(super) fn on_one_link(&self) -> Vec<Candidate> {
+        let count = self.test.options.nodes.len();
+        let disturbed = self.entries.iter().flat_map(|entry| match entry {
+            Entry::Message(Message { name, .. }) => vec![(name.src as usize, name.dest as usize)],
+            Entry::Fault(FaultEpisode { action: FaultAction::StartPartition(_, cut), .. }) => {
+                Vec::from_iter(cut.pairs().min().into_iter().chain(cut.pairs().max()))
+            }
+            _ => Vec::new(),
+        });
+        let links =
+            disturbed.filter(|&(src, dest)| count > SMALL_CLUSTER && src != dest && src.max(dest) < count);
+        links.take(MAX_LINKS).filter_map(|(src, dest)| self.between(src, dest)).collect()
+    }
+
+    /// Keeps two nodes, of which `src` gets the operations of all that are removed.
+    fn between(&self, src: usize, dest: usize) -> Option<Candidate> {
+        let (mut pair, nodes) = (self.clone(), &self.test.options.nodes);
+        for entry in &mut pair.entries {
+            if let Entry::Operation(Operation { worker, .. }) = entry
+                && *worker % nodes.len() != dest
+            {
+                *worker = *worker - *worker % nodes.len() + src;
+            }
+        }
+        for gone in (0..nodes.len()).rev().filter(|node| ![src, dest].contains(node)) {
+            pair = pair.without_node(gone)?;
+        }
+        pair.test.options.nodes = nodes[..2].to_vec();
+        Some(pair)
     }
 
     /// Gives all operations of a node to one worker, which makes them sequential.
