@@ -35,10 +35,10 @@ impl Command {
             _ => bail!("this is not a WebAssembly module"),
         }
         let rewrite::Prepared { wasm, has_threads } = rewrite::prepare(wasm).map_err(invalid)?;
-        Source { wasm: &wasm, has_threads, is_permanent: false }.load(cache, Command::compile)
+        Source { wasm: &wasm, has_threads }.load(cache, Command::compile)
     }
 
-    fn compile(cache: &Cache, &Source { wasm, has_threads, .. }: &Source<'_>, tier: Tier) -> Result<Command> {
+    fn compile(cache: &Cache, &Source { wasm, has_threads }: &Source<'_>, tier: Tier) -> Result<Command> {
         let sandbox = shared_engines::for_programs(tier, has_threads)?;
         let explain = |error| {
             // A failure of the baseline tier is never shown.

@@ -11,9 +11,6 @@ pub(super) type Compiler<Code> = fn(&Cache, &Source<'_>, Tier) -> Result<Code>;
 pub(super) struct Source<'a> {
     pub wasm: &'a [u8],
     pub has_threads: bool,
-    /// Whether it outlasts the user's edits, so that its runs in all host processes count towards its
-    /// upgrade.
-    pub is_permanent: bool,
 }
 
 impl Source<'_> {
@@ -24,7 +21,7 @@ impl Source<'_> {
         cache: &Cache,
         compile: Compiler<Code>,
     ) -> Result<Tiers<Code>> {
-        let &Source { wasm, has_threads, is_permanent } = self;
+        let &Source { wasm, has_threads } = self;
         let optimizing = shared_engines::for_programs(Tier::Optimized, has_threads)?.engine();
         if cache.contains(optimizing, wasm) {
             return compile(cache, self, Tier::Optimized).map(Tiers::single);
@@ -40,10 +37,9 @@ impl Source<'_> {
         let Some(Ok(first)) = cfg!(target_arch = "x86_64").then(baseline) else {
             return optimization.show(|| compile(cache, self, Tier::Optimized)).map(Tiers::single);
         };
-        let stored = is_permanent.then(|| Counter::of(cache, optimizing, wasm)).flatten();
+        let stored = Counter::of(cache, optimizing, wasm);
         let (cache, wasm) = (cache.clone(), wasm.to_vec());
-        let optimize =
-            move || compile(&cache, &Source { wasm: &wasm, has_threads, is_permanent }, Tier::Optimized).ok();
+        let optimize = move || compile(&cache, &Source { wasm: &wasm, has_threads }, Tier::Optimized).ok();
         Ok(Tiers::upgradable(first, optimization, stored, optimize))
     }
 }

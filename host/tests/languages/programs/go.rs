@@ -205,13 +205,11 @@ fn a_seed_gives_the_same_run_before_and_after_the_program_is_optimized() {
             host.current_dir(session.path()).env("GLOMERS_CACHE", &cache);
             host.args(["test", "--seed", "3", "--program"]).arg(go).args(flags.split(' '));
             let output = glomers_test_support::process::output(&mut host);
-            let compiled =
-                snapshot(&cache).into_keys().filter(|path| path.extension() == Some("cwasm".as_ref()));
             let log = String::from_utf8_lossy(&output.stderr);
             if cfg!(target_arch = "x86_64") {
                 assert_eq!(log.contains("optimizing"), flags.contains("endless"), "{log}");
             }
-            (output.status.code(), compiled.count())
+            (output.status.code(), super::tiers_in(&cache))
         };
         let light = "-w broadcast --time-limit 8 --nemesis partition,pause --nemesis-interval 1";
         let files = || (session.latest("journal.jsonl"), session.latest("node-logs/n1.log"));
@@ -222,5 +220,23 @@ fn a_seed_gives_the_same_run_before_and_after_the_program_is_optimized() {
         assert_eq!(run("-w echo --event-timeout 100ms -- endless"), (Some(255), tiers));
         assert_eq!(run(light), (Some(0), tiers));
         assert!(files() == before);
+    });
+}
+
+#[cfg(target_arch = "x86_64")]
+#[test]
+#[ignore = "suite: go-programs"]
+fn light_commands_add_up_to_optimized_code() {
+    with_go(|session, go| {
+        let cache = session.path().join("cache");
+        let tiers_after_run = || {
+            let mut host = Command::new(host_executable());
+            host.current_dir(session.path()).env("GLOMERS_CACHE", &cache);
+            host.args("test -w echo --rate 500 --time-limit 10 --no-report --program".split(' ')).arg(go);
+            assert!(glomers_test_support::process::output(&mut host).status.success());
+            super::tiers_in(&cache)
+        };
+        assert_eq!(tiers_after_run(), 1);
+        assert!((0..1000).any(|_| tiers_after_run() == 2));
     });
 }

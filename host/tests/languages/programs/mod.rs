@@ -38,6 +38,11 @@ fn source(name: &str) -> PathBuf {
     root().join("host/tests/programs").join(name)
 }
 
+/// The number of files with machine code in a cache. Wasmtime stores it as ELF on every platform.
+fn tiers_in(cache: &Path) -> usize {
+    snapshot(cache).into_values().filter(|bytes| bytes.starts_with(b"\x7fELF")).count()
+}
+
 /// A directory in which to run `host`.
 struct Session(tempfile::TempDir);
 

@@ -6,7 +6,7 @@ use glomers_test_support::host_executable;
 use glomers_test_support::tools::with_language;
 use serde_json::Value;
 
-use super::{Session, snapshot};
+use super::{Session, tiers_in};
 
 /// An echo node. `before_reply` runs for each request, with their number so far in `count`.
 fn echo(before_reply: &str) -> String {
@@ -46,8 +46,7 @@ fn light_commands_add_up_to_an_optimized_interpreter_that_gives_the_same_run() {
             assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
             (session.latest("journal.jsonl"), session.latest("node-logs/n0.log"))
         };
-        // Wasmtime stores machine code as ELF on every platform.
-        let tiers = || snapshot(&cache).into_values().filter(|bytes| bytes.starts_with(b"\x7fELF")).count();
+        let tiers = || tiers_in(&cache);
         let first = run();
         assert!(first.1.contains(" 1000\n"), "{}", first.1);
         assert_eq!(tiers(), 1);

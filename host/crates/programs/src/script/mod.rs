@@ -41,7 +41,7 @@ impl Interpreter {
         if let Some(tiers) = loaded().get(&key).and_then(Weak::upgrade) {
             return Ok(tiers);
         }
-        let source = Source { wasm, has_threads: false, is_permanent: true };
+        let source = Source { wasm, has_threads: false };
         let tiers = Arc::new(source.load(cache, Interpreter::compile)?);
         loaded().insert(key, Arc::downgrade(&tiers));
         Ok(tiers)

@@ -4,6 +4,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -11,6 +12,8 @@ import (
 	"io"
 	"log"
 	"os"
+	"slices"
+	"strconv"
 	"sync"
 	"time"
 )
@@ -120,14 +123,14 @@ func (n *Node) Background(fn func()) {
 
 // Send sends a message that gets no reply. The body is a map or a struct with a "type".
 // A nil error does not mean that the message has arrived.
-func (n *Node) Send(dest string, body any) error { return n.write(dest, body, nil) }
+func (n *Node) Send(dest string, body any) error { return n.write(dest, body, "", 0) }
 
 // Reply replies to a request. It does nothing if the sender used Send.
 func (n *Node) Reply(request Message, body any) error {
 	if request.header.MsgID == nil {
 		return nil
 	}
-	return n.write(request.Src, body, map[string]int{"in_reply_to": *request.header.MsgID})
+	return n.write(request.Src, body, "in_reply_to", *request.header.MsgID)
 }
 
 // SyncRPC sends a request and waits for its reply, until the context's deadline or for DefaultTimeout.
@@ -146,7 +149,7 @@ func (n *Node) SyncRPC(ctx context.Context, dest string, body any) (Message, err
 	n.mu.Unlock()
 	defer n.takePending(id)
 
-	if err := n.write(dest, body, map[string]int{"msg_id": id}); err != nil {
+	if err := n.write(dest, body, "msg_id", id); err != nil {
 		return Message{}, err
 	}
 	select {
@@ -243,20 +246,32 @@ func (n *Node) takePending(id int) chan Message {
 	return replies
 }
 
-// write prints one message, with ids added to its body.
-func (n *Node) write(dest string, body any, ids map[string]int) error {
+// write prints one message. Unless idName is empty, it sets that field of the body to id.
+func (n *Node) write(dest string, body any, idName string, id int) error {
 	text, err := json.Marshal(body)
 	if err != nil {
 		return err
 	}
-	var fields map[string]json.RawMessage
-	if json.Unmarshal(text, &fields) != nil || fields["type"] == nil {
+	if text[0] != '{' || !bytes.Contains(text, []byte(`"type":`)) {
 		return fmt.Errorf(`a body must be an object with a "type", but got %s`, text)
 	}
-	for name, id := range ids {
-		fields[name] = json.RawMessage(fmt.Sprint(id))
+	if idName != "" {
+		text = withID(text, idName, id)
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return json.NewEncoder(os.Stdout).Encode(map[string]any{"src": n.id, "dest": dest, "body": fields})
+	_, err = os.Stdout.Write(slices.Concat([]byte(`{"src":`+strconv.Quote(n.id)+`,"dest":`+strconv.Quote(dest)+`,"body":`), text, []byte("}\n")))
+	return err
+}
+
+// withID sets a field of a JSON object. It parses the object only if that may have the field, as a forwarded body does.
+func withID(object []byte, name string, id int) []byte {
+	key, value := `"`+name+`":`, strconv.Itoa(id)
+	var fields map[string]json.RawMessage
+	if !bytes.Contains(object, []byte(key)) || json.Unmarshal(object, &fields) != nil {
+		return append(object[:len(object)-1], ","+key+value+"}"...)
+	}
+	fields[name] = json.RawMessage(value)
+	object, _ = json.Marshal(fields) // It has just been parsed.
+	return object
 }
