@@ -196,7 +196,7 @@ impl Contestant {
     }
 }
 
-/// `ask` makes a number of requests, of which a second number is under way at once.
+/// The arguments of `ask` are the number of requests to send and the most that may be in flight.
 fn figures(mut ask: impl FnMut(usize, usize)) -> [f64; 2] {
     let mut seconds = |count, under_way| {
         let began = Instant::now();
