@@ -11,7 +11,7 @@ use futures_util::StreamExt;
 use glomers_nats::fragments::{self, MAX_MESSAGE_BYTES, Reassembler, SendError};
 use glomers_nats::names::{FRAGMENTS_SUFFIX, Names};
 use glomers_nats::{runtime, status};
-use glomers_protocol::{Body, json};
+use glomers_protocol::{Body, HOST, json};
 
 use super::nats::{Nats, name};
 use super::terminal::print_verbatim;
@@ -87,8 +87,11 @@ pub(super) fn run(arguments: Arguments) -> Result<ExitCode> {
         if let Some(answer) = answer? {
             return Ok(answer);
         }
-        let running = status::ask(&client, &names).await?;
-        let mut running: Vec<_> = running.into_iter().map(|status| status.node).collect();
+        let reports = status::reports(&client, &names).await?;
+        if reports.iter().any(|it| it.status.node == node && it.replica.is_some()) {
+            bail!("node {node} had no active process, so the request was not delivered; try again, or see `{HOST} cluster status`");
+        }
+        let mut running: Vec<_> = reports.into_iter().map(|report| report.status.node).collect();
         running.dedup();
         let running = if running.is_empty() { "none".to_owned() } else { running.join(", ") };
         bail!("node {node} of the cluster {} is not running; running nodes: {running}", names.cluster())

@@ -1,6 +1,7 @@
-//! `host cluster`: shows the status of a running cluster, or upgrades it.
+//! `host cluster`: shows the status of a running cluster, upgrades it, or copies a replicated disk.
 
 mod summary;
+mod transfer;
 mod upgrade;
 mod versions;
 
@@ -18,7 +19,7 @@ use glomers_protocol::quote;
 use super::nats::Nats;
 use super::terminal::{Table, note, print_line, print_table, print_verbatim};
 
-/// Inspect or upgrade a cluster that runs over NATS.
+/// Inspect, upgrade or back up a cluster that runs over NATS.
 #[derive(Args)]
 pub(super) struct Arguments {
     #[command(subcommand)]
@@ -29,13 +30,22 @@ pub(super) struct Arguments {
 enum Command {
     Status(StatusArguments),
     Upgrade(upgrade::Arguments),
+    /// Copy a replicated node's disk to a new directory.
+    ///
+    /// The node keeps running. The copy has every write that was acknowledged before this command began. Restore
+    /// it with `import`, or run an ordinary node on it.
+    Export(transfer::Arguments),
+    /// Fill a replicated node's absent stream from a directory.
+    ///
+    /// The directory is an export, or the --data of a stopped node that is to become replicated.
+    Import(transfer::Arguments),
 }
 
 /// List each node's plugin, last hot swap, uptime, message and error counts, and state.
 ///
 /// The exit status is 1 if a node is not responding, is running twice or is unhealthy, or if nodes disagree
 /// about --nodes. The reasons are printed to standard error. If the nodes run different versions of the
-/// plugin, the command only warns.
+/// plugin, the command only warns. A replicated node has a row for each process, and needs an active one.
 #[derive(Args)]
 struct StatusArguments {
     /// Print each node's full status as one line of JSON.
@@ -50,6 +60,12 @@ pub(super) fn run(arguments: Arguments) -> Result<ExitCode> {
     match arguments.command {
         Command::Status(arguments) => show_status(arguments),
         Command::Upgrade(arguments) => upgrade::run(&arguments),
+        Command::Export(arguments) => {
+            transfer::run(arguments, async |it| it.export().await, ["exported", "from"])
+        }
+        Command::Import(arguments) => {
+            transfer::run(arguments, async |it| it.import().await, ["imported", "into"])
+        }
     }
 }
 
@@ -72,21 +88,15 @@ fn show_status(StatusArguments { json, nats }: StatusArguments) -> Result<ExitCo
             print_verbatim(&serde_json::to_string(status)?)?;
         }
     } else {
-        let mut table = Table::new(&[
-            "node",
-            "plugin",
-            "version",
-            "up",
-            "server",
-            "received",
-            "sent",
-            "lost",
-            "memory",
-            "last swap",
-            "state",
-        ]);
+        let has_roles = found.iter().any(|report| report.replica.is_some());
+        let roles = if has_roles { &["role", "lag"][..] } else { &[] };
+        let counts = ["received", "sent", "lost", "memory"];
+        let mut table = Table::new(
+            &[&["node"], roles, &["plugin", "version", "up", "server"], &counts, &["last swap", "state"]]
+                .concat(),
+        );
         for node in status::members(&found) {
-            processes(node).into_iter().for_each(|report| table.add_row(row(report)));
+            processes(node).into_iter().for_each(|report| table.add_row(row(report, has_roles)));
             if processes(node).is_empty() {
                 table.add_row([node, "missing"]);
             }
@@ -106,6 +116,14 @@ fn show_status(StatusArguments { json, nats }: StatusArguments) -> Result<ExitCo
             versions.replace(char::is_control, " ")
         ));
     }
+    for node in found.iter().filter(|it| it.replica.is_some() && it.is_active()).map(|it| &it.status.node) {
+        if processes(node).len() == 1 {
+            note(format_args!(
+                "warning: {} has no standby; run the same command on another machine",
+                quote(node)
+            ));
+        }
+    }
     let problems = status::problems(&found);
     for problem in &problems {
         note(format_args!("{}", problem.replace(char::is_control, " ")));
@@ -124,12 +142,16 @@ fn error_lines(report: &Report) -> impl Iterator<Item = String> {
     })
 }
 
-fn row(report: &Report) -> Vec<String> {
+fn row(report: &Report, has_roles: bool) -> Vec<String> {
     let status = &report.status;
     let [received, sent, lost] = status.messages.map(|count| count.to_string());
     let probation = if report.on_probation { ", on probation" } else { "" };
-    vec![
-        status.node.clone(),
+    let role = report
+        .replica
+        .as_ref()
+        .map(|it| [it.role.name().to_owned(), format!("{:.1}s", it.lag_ms as f64 / 1e3)]);
+    let role = has_roles.then(|| role.unwrap_or_default()).into_iter().flatten();
+    let others = [
         status.plugin.clone(),
         status.version.clone(),
         humantime::format_duration(Duration::from_secs(status.up)).to_string(),
@@ -140,5 +162,6 @@ fn row(report: &Report) -> Vec<String> {
         ByteSize(status.memory as u64).to_string(),
         report.last_swap.as_ref().map_or_else(|| "none".to_owned(), |swap| quote(&swap.outcome)) + probation,
         status.state.as_ref().map(|state| quote(state.get())).unwrap_or_default(),
-    ]
+    ];
+    [status.node.clone()].into_iter().chain(role).chain(others).collect()
 }

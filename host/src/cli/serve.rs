@@ -44,10 +44,17 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "NAME,NAME", value_delimiter = ',', value_parser = name)]
     previous_nodes: Vec<String>,
 
+    /// Keep the node's disk in JetStream, so that the node survives the loss of its machine.
+    ///
+    /// Run the same command on several machines. One process is active, and a standby takes over if that one
+    /// fails. To the plugin, this is a restart. Needs --data, and nats-server 2.12.8 or newer.
+    #[arg(long)]
+    replicated: bool,
+
     #[command(flatten)]
     nats: Nats,
 
-    /// JetStream domain that stores the services' buckets.
+    /// JetStream domain that stores the services' buckets and a replicated disk.
     ///
     /// On a leaf node, pass the hub's domain. All nodes of a cluster must use the same JetStream.
     #[arg(long, value_name = "DOMAIN", value_parser = name)]
@@ -75,7 +82,7 @@ fn address(text: &str) -> Result<String, String> {
 }
 
 pub(super) fn run(arguments: Arguments) -> Result<ExitCode> {
-    let Arguments { node, nodes, previous_nodes, nats, js_domain, http, guest, .. } = arguments;
+    let Arguments { node, nodes, previous_nodes, replicated, nats, js_domain, http, guest, .. } = arguments;
     ensure!(nodes.contains(&node), "--node {node} is not one of --nodes {}", nodes.join(","));
     services::check_nodes(&nodes).map_err(anyhow::Error::msg)?;
     let Loaded { path, wasm, plugin, mut options } = guest.load()?;
@@ -85,13 +92,14 @@ pub(super) fn run(arguments: Arguments) -> Result<ExitCode> {
     let member = Member { cluster: nats.names().cluster().to_owned(), node, nodes };
     let is_bundled = bundled::is_unpacked(&path, &wasm);
     let (access, file) = (nats.access(), Plugin::new(path, &wasm));
-    let cluster = Options { access, http, plugin: file, js_domain, is_bundled, previous_nodes };
+    let replicated = replicated.then_some(wasm);
+    let cluster = Options { access, http, plugin: file, js_domain, is_bundled, previous_nodes, replicated };
     node::exit_status(|| glomers_nats::serve(&plugin, member, cluster, options))
 }
 
 /// The cluster's subdirectory of `--data`. Each cluster has its own, because node names can repeat across
 /// clusters.
-fn cluster_directory(data: &Path, cluster: &str, node: &str) -> Result<PathBuf> {
+pub(super) fn cluster_directory(data: &Path, cluster: &str, node: &str) -> Result<PathBuf> {
     let own = data.join(file_name(cluster));
     if has_disk(data, node) && !has_disk(&own, node) {
         // Earlier versions and stdio nodes store their disks directly under `--data`. Do not silently start

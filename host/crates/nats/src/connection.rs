@@ -69,7 +69,7 @@ impl Connection {
         Ok(has_waited)
     }
 
-    /// Asks for the status of all nodes, and repeats that for a while if one of `expected` is missing.
+    /// Asks for the status of all active processes, and repeats that for a while if one of `expected` is missing.
     pub(super) async fn poll(&self, expected: &[Report]) -> Result<Poll> {
         let (mut connected_at, mut was_interrupted) = (Instant::now(), false);
         loop {
@@ -77,7 +77,8 @@ impl Connection {
                 (connected_at, was_interrupted) = (Instant::now(), true);
             }
             let is_last = connected_at.elapsed() >= MAX_ABSENCE;
-            let reports = status::reports(&self.client, &self.names).await?;
+            let mut reports = status::reports(&self.client, &self.names).await?;
+            reports.retain(Report::is_active);
             if is_last || expected.iter().all(|node| is_among(node, &reports)) {
                 return Ok(Poll { reports, was_interrupted });
             }

@@ -45,11 +45,12 @@ pub(super) async fn ensure_unique(client: &Client, names: &Names, node: &str) ->
     Ok(())
 }
 
-/// Starts a task that announces this process, and records a conflict while another one runs as `node`.
+/// Starts a task that announces this process, and records a conflict while another one runs as `node`. The
+/// processes of a replicated node all announce the same text, so they conflict only with an ordinary one.
 pub(super) async fn watch(
     client: &Client,
     names: &Names,
-    node: &str,
+    (node, is_replicated): (&str, bool),
     health: Health,
     warn: mpsc::Sender<String>,
 ) -> Result<()> {
@@ -58,8 +59,12 @@ pub(super) async fn watch(
         client.subscribe(subject.clone()).await.context("cannot subscribe to the node's NATS subject")?;
     let (client, node, cluster) = (client.clone(), node.to_owned(), names.cluster().to_owned());
     // Add a random suffix, because processes in different containers can have the same ID.
-    let own =
-        format!("{}, NATS server {}, {:08x}", identity(&client), server_name(&client), getrandom::u32()?);
+    let own = match is_replicated {
+        true => "one with --replicated".to_owned(),
+        false => {
+            format!("{}, NATS server {}, {:08x}", identity(&client), server_name(&client), getrandom::u32()?)
+        }
+    };
     let mut due = interval(INTERVAL);
     due.set_missed_tick_behavior(MissedTickBehavior::Delay);
     tokio::spawn(async move {

@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use super::outcomes::{Activity, ErrorReply, Outcomes};
+use super::replica::Standing;
 use super::request_types::RequestTypes;
 
 /// An event or a sync is overdue after this long. Maelstrom's clients and `host call` have timed out by then.
@@ -44,6 +45,8 @@ pub(super) struct Indicators {
     pub declared_problem: Option<String>,
     /// Why the node has stopped using its disk.
     pub disk_loss: Option<String>,
+    /// Set if the node is replicated.
+    standing: Option<Standing>,
     /// For each service that refuses its bucket, the reason.
     pub refused_buckets: BTreeMap<String, String>,
     /// The recent outcomes of client requests and service calls.
@@ -64,6 +67,20 @@ struct SendFailures {
 }
 
 impl Indicators {
+    /// The standing of a replicated node's process, for a change. No other process may call this.
+    pub fn standing(&mut self) -> &mut Standing {
+        self.standing.get_or_insert_default()
+    }
+
+    /// The standing with its current lag, if the node is replicated.
+    pub fn replica(&self, now: Instant) -> Option<Standing> {
+        let standing = self.standing.clone()?;
+        Some(Standing {
+            lag_ms: standing.behind_since.map_or(0, |since| (now - since).as_millis() as u64),
+            ..standing
+        })
+    }
+
     /// Records the reply to the request with this client and `msg_id`.
     pub fn record_reply(&mut self, now: Instant, request: (&str, &str), error: Option<ErrorReply>) {
         let is_evidence = self.request_types.close(now, request, error.as_ref());
@@ -129,6 +146,9 @@ impl Indicators {
                 format!("the event loop has been stuck for {wait:.0?}; check the plugin, and that standard error is being read")
             }),
             overdue(self.syncing_since).map(|wait| format!("a disk sync has been pending for {wait:.0?}; check the disk that holds --data")),
+            self.standing.as_ref().filter(|_| self.disk_loss.is_none()).and_then(|it| {
+                Some(format!("the process has waited {:.0?} for its stream: {}", overdue(it.behind_since)?, it.obstacle))
+            }),
             failures.map(|failures| format!("sending keeps failing: {}", failures.reason)),
             self.subscription_error.as_ref().map(|error| format!("the node cannot receive: {error}")),
             self.conflict(),

@@ -4,7 +4,7 @@ use std::convert::Infallible;
 use std::future::ready;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use async_nats::Client;
 use async_nats::connection::State;
 use hyper::header::CONTENT_TYPE;
@@ -35,10 +35,10 @@ pub(super) struct Endpoint {
 }
 
 impl Endpoint {
-    /// Serves requests in the background until the process ends.
-    pub async fn listen(self, address: &str) -> Result<()> {
-        let listener =
-            TcpListener::bind(address).await.with_context(|| format!("cannot listen on {address}"))?;
+    /// Serves requests in the background until the runtime ends.
+    pub fn listen(self, listener: &std::net::TcpListener) -> Result<()> {
+        listener.set_nonblocking(true)?;
+        let listener = TcpListener::from_std(listener.try_clone()?)?;
         tokio::spawn(async move {
             loop {
                 match listener.accept().await {
@@ -64,7 +64,10 @@ impl Endpoint {
 
     fn respond(&self, path: &str) -> Response<String> {
         let (status, content_type, body) = match path {
-            "/metrics" => (StatusCode::OK, OPEN_METRICS, self.metrics.encode()),
+            "/metrics" => {
+                self.health.lock().replica(Instant::now()).inspect(|it| self.metrics.set_standing(it));
+                (StatusCode::OK, OPEN_METRICS, self.metrics.encode())
+            }
             "/healthz" => match self.problems().as_slice() {
                 [] => (StatusCode::OK, TEXT, "ok\n".to_owned()),
                 problems => (StatusCode::SERVICE_UNAVAILABLE, TEXT, problems.join("\n") + "\n"),

@@ -7,7 +7,7 @@ use std::time::Instant;
 
 use async_nats::{Message, Subscriber};
 use futures_util::StreamExt;
-use tokio::sync::mpsc;
+use tokio::sync::{Notify, mpsc};
 
 use super::fragments::{IDLE_TIMEOUT, MAX_MESSAGE_BYTES, Reassembler};
 
@@ -28,6 +28,7 @@ struct Counters {
     waiting_bytes: AtomicUsize,
     lost: AtomicU64,
     incomplete: AtomicU64,
+    closing: Notify,
 }
 
 impl Inbox {
@@ -42,6 +43,11 @@ impl Inbox {
     /// Waits for the next message. Returns `None` when the subscription has ended.
     pub async fn next(&mut self) -> Option<Message> {
         self.messages.recv().await.inspect(|message| self.release(message))
+    }
+
+    /// Ends the subscription. [`Inbox::next`] still returns the messages that have arrived until then.
+    pub fn close(&self) {
+        self.counters.closing.notify_one();
     }
 
     /// Returns the next queued message, without waiting.
@@ -70,6 +76,10 @@ async fn fill(mut subscriber: Subscriber, queue: mpsc::Sender<Message>, counters
     while !queue.is_closed() {
         let message = tokio::select! {
             message = subscriber.next() => message,
+            () = counters.closing.notified() => {
+                let _ = subscriber.drain().await;
+                continue;
+            }
             _ = expiry.tick() => {
                 reassembler.expire(Instant::now());
                 counters.incomplete.fetch_add(reassembler.take_lost(), Relaxed);

@@ -23,6 +23,7 @@ mod metrics;
 pub mod names;
 mod outcomes;
 mod regressions;
+pub mod replica;
 mod request_types;
 mod requests;
 mod rises;
@@ -68,6 +69,8 @@ pub struct Options {
     pub is_bundled: bool,
     /// The list of nodes from which the operator accepts a change.
     pub previous_nodes: Vec<String>,
+    /// If the node is [replicated](replica), the contents of the plugin's file.
+    pub replicated: Option<Vec<u8>>,
 }
 
 /// Runs a node until SIGTERM or SIGINT arrives, or its plugin traps.
@@ -77,7 +80,13 @@ pub fn serve(
     options: Options,
     process: process::Options,
 ) -> Result<End> {
-    executor::run(serve::serve(plugin, member, options, process))?
+    let mut host = serve::Host::new(plugin, member, options, process)?;
+    // A deposed process starts again with another runtime, so none of its tasks can send anything.
+    loop {
+        if let Some(end) = executor::run(host.serve())?? {
+            return Ok(end);
+        }
+    }
 }
 
 /// Builds the Tokio runtime for a client's NATS connection and its background tasks.

@@ -152,21 +152,35 @@ impl NodeList {
     /// those that share `data`.
     pub fn record(&self, data: &Path, node: &str) -> Result<()> {
         let folder = data.join(file_name(node));
-        let path = folder.join(FILE);
-        let files = fs::read_dir(data).into_iter().flatten().flatten().map(|it| it.path().join(FILE));
-        let files = files.filter_map(|it| Some((it == path, it.metadata().ok()?.modified().ok()?, it)));
-        if let Some((is_own, _, file)) = files.max() {
-            let stored =
-                fs::read_to_string(&file).with_context(|| format!("cannot read {}", file.display()))?;
+        let folders = fs::read_dir(data).into_iter().flatten().flatten().map(|it| it.path());
+        let folders = folders
+            .filter_map(|it| Some((it == folder, it.join(FILE).metadata().ok()?.modified().ok()?, it)));
+        if let Some((is_own, _, other)) = folders.max() {
+            let stored = NodeList::stored(&other)?;
             self.check(&stored, &data.display().to_string()).map_err(anyhow::Error::msg)?;
-            if is_own && stored.trim() == self.current {
+            if is_own && stored == self.current {
                 return Ok(());
             }
         }
+        NodeList::store(&folder, &self.current)
+    }
+
+    /// The list in a node's directory. It is empty if there is none.
+    pub fn stored(folder: &Path) -> Result<String> {
+        let path = folder.join(FILE);
+        match fs::read_to_string(&path) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(String::new()),
+            list => Ok(list.with_context(|| format!("cannot read {}", path.display()))?.trim().to_owned()),
+        }
+    }
+
+    /// Writes a list to a node's directory.
+    pub fn store(folder: &Path, list: &str) -> Result<()> {
+        let path = folder.join(FILE);
         let write = || -> io::Result<()> {
-            fs::create_dir_all(&folder)?;
-            let mut file = tempfile::NamedTempFile::new_in(&folder)?;
-            writeln!(file, "{}", self.current)?;
+            fs::create_dir_all(folder)?;
+            let mut file = tempfile::NamedTempFile::new_in(folder)?;
+            writeln!(file, "{list}")?;
             file.as_file().sync_all()?;
             Ok(file.into_temp_path().persist(&path)?)
         };

@@ -1,6 +1,7 @@
 //! A node's Prometheus metrics, which `/metrics` serves.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -12,6 +13,7 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 use prometheus_client::registry::{Registry, Unit};
 
+use super::replica::Standing;
 use super::status::Errors;
 
 /// A plugin can invent any number of error codes. Beyond this many, new ones are counted as `other`.
@@ -47,6 +49,8 @@ pub(super) struct Metrics {
     swaps: Family<Vec<(&'static str, String)>, Counter>,
     error_replies: Family<Vec<(&'static str, String)>, Counter>,
     service_errors: Family<Vec<(&'static str, String)>, Counter>,
+    role: Family<Label, Gauge>,
+    lag: Family<Label, Gauge<f64, AtomicU64>>,
     /// A copy of the error counts for status replies, because a `Family` cannot be iterated.
     errors: Arc<Mutex<Errors>>,
 }
@@ -89,6 +93,14 @@ impl Metrics {
             "Service calls that ended in an error, by code",
             service_errors.clone(),
         );
+        let (role, lag) = (Family::default(), Family::default());
+        registry.register("replica", "The role of this process of a replicated node", role.clone());
+        registry.register_with_unit(
+            "replica_lag",
+            "How far this process is behind its stream",
+            Unit::Seconds,
+            lag.clone(),
+        );
         let (registry, errors) = (Arc::new(registry), Arc::default());
         Metrics {
             registry,
@@ -103,6 +115,8 @@ impl Metrics {
             swaps,
             error_replies,
             service_errors,
+            role,
+            lag,
             errors,
         }
     }
@@ -115,6 +129,14 @@ impl Metrics {
         if let Some(outcome) = outcome {
             self.swaps.get_or_create(&vec![("outcome", outcome.to_owned())]).inc();
         }
+    }
+
+    pub fn set_standing(&self, standing: &Standing) {
+        let label = [("role", standing.role.name())];
+        self.role.clear();
+        self.lag.clear();
+        self.role.get_or_create(&label).set(1);
+        self.lag.get_or_create(&label).set(standing.lag_ms as f64 / 1e3);
     }
 
     pub fn received(&self, from: Party) {

@@ -117,6 +117,11 @@ impl Names {
         format!("{}.host.upgrade.{node}", self.cluster)
     }
 
+    /// The prefix of the subjects of a replicated node's log.
+    pub(super) fn disk(&self, node: &str) -> String {
+        format!("{}.host.disk.{node}", self.cluster)
+    }
+
     /// The subject on which nodes announce their `--nodes`.
     pub(super) fn membership(&self) -> String {
         format!("{}.host.membership", self.cluster)

@@ -2,7 +2,9 @@
 
 mod clients;
 mod formats;
+mod replication;
 mod reporting;
+mod start;
 mod upgrades;
 
 use std::io::ErrorKind;
@@ -10,38 +12,38 @@ use std::os::fd::BorrowedFd;
 use std::os::unix::net::UnixStream as Pipe;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result};
-use async_nats::connection::State;
-use async_nats::{Client, ConnectOptions, Event, Message, StatusCode, Subscriber};
+use anyhow::Result;
+use async_nats::{Client, Event, Message, StatusCode, Subscriber};
 use futures_util::StreamExt;
-use glomers_protocol::{Envelope, ErrorCode, file_name, is_client, json};
-use glomers_runtime::guest::{self, Level};
+use futures_util::future::OptionFuture;
+use glomers_protocol::{Envelope, ErrorCode, is_client, json};
+use glomers_runtime::guest::Level;
 use glomers_runtime::node::{Environment, Node, declared_problem, withdraw_rehearsal};
 use glomers_stdio::process::{
-    self, End, Fatal, Process, Reload, Stop, fallback, file_disk, finish_syncs, fire, report_fatal,
-    version_ready,
+    End, Fatal, Process, Reload, fallback, file_disk, finish_syncs, fire, report_fatal, version_ready,
 };
 use tokio::io::Interest;
 use tokio::net::UnixStream;
 use tokio::sync::mpsc;
-use tokio::time::sleep_until;
+use tokio::time::{sleep_until, timeout, timeout_at};
 
 use self::formats::{Formats, Verdict};
+use self::replication::Active;
+pub(super) use self::start::Host;
 use self::upgrades::OpenUpgrade;
-use super::access::{Access, Events, server_name};
+use super::Member;
+use super::access::{Events, server_name};
 use super::executor::in_next_turn;
 use super::health::Health;
-use super::http::Endpoint;
 use super::inbox::Inbox;
-use super::membership::{Membership, NodeList};
 use super::metrics::{self, Metrics};
 use super::names::{Names, awaits_reply};
 use super::outcomes::ErrorReply;
+use super::replica::{Held, Outgoing};
 use super::requests::Requests;
-use super::services::{self, JetStream, Owner, ServiceReply, Services};
+use super::services::{ServiceReply, Services};
 use super::status::{LastSwap, Plugin};
 use super::wire::{self, Wire};
-use super::{Member, Options, duplicates};
 
 /// The maximum number of messages that the node handles before it checks its timers again.
 const MAX_BATCH: usize = 256;
@@ -52,142 +54,11 @@ const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long to wait for the connection to accept or flush outgoing messages.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// How often a disconnected node checks why it cannot connect.
-const DIAGNOSIS_INTERVAL: Duration = Duration::from_secs(3);
-
-/// The capacity of the queue of warnings from background tasks.
-const MAX_WARNINGS: usize = 64;
-
-/// Runs a node until SIGTERM or SIGINT arrives, or its plugin traps.
-pub(super) async fn serve(
-    plugin: &guest::Plugin,
-    member: Member,
-    options: Options,
-    process: process::Options,
-) -> Result<End> {
-    let stop = Stop::on_signals()?;
-    let stopped = async_socket(stop.signals())?;
-    let data = process.data.directory.clone();
-    let requests = Requests::new(process.timeouts.request_timeout);
-    let Some((mut node, reload)) = process::start(plugin, process) else { return Ok(End::Trapped) };
-    node.environment().forbid_memory_disk();
-    let names = Names::new(&member.cluster);
-    let connect_options = options.access.options()?;
-    let named = connect_options.clone().name(format!("{} {}", member.cluster, member.node));
-    let (client, mut events) = options.access.stay_connected_with(named).await?;
-    let connection = (options.access, connect_options);
-    let (metrics, health) = (Metrics::new(), Health::default());
-    metrics.set_version(&options.plugin.version, None);
-    if let Some(address) = &options.http {
-        Endpoint { client: client.clone(), metrics: metrics.clone(), health: health.clone() }
-            .listen(address)
-            .await?;
-    }
-    tokio::select! {
-        () = wait_readable(&stopped) => return Ok(End::Finished),
-        () = first_connection(&mut node, &member.node, &connection, &mut events) => {}
-    }
-    let (warn, warnings) = mpsc::channel(MAX_WARNINGS);
-    tokio::spawn(explain_disconnections(client.clone(), connection, warn.clone()));
-    Membership::join(&client, &member, health.clone(), warn.clone()).await?;
-    duplicates::ensure_unique(&client, &names, &member.node).await?;
-    let list = NodeList::new(&member.nodes, &options.previous_nodes);
-    data.iter().try_for_each(|data| list.record(data, &member.node))?;
-    if let Err(warning) = services::check_version(&client) {
-        node.log(Level::Warn, &warning);
-    }
-    metrics.connected();
-    let subscribe = async |subject: String| {
-        client.subscribe(subject).await.context("cannot subscribe to the node's NATS subject")
-    };
-    let messages = Inbox::of(subscribe(names.subject(&member.node).expect("a node has a subject")).await?);
-    // This subscription comes first, so that it gets every request for which the server finds a subscriber.
-    let format_requests = subscribe(names.status(&member.node)).await?;
-    let (all_status, status) =
-        (subscribe(names.all_status()).await?, subscribe(names.status(&member.node)).await?);
-    let upgrade_requests = subscribe(names.upgrade(&member.node)).await?;
-    duplicates::watch(&client, &names, &member.node, health.clone(), warn.clone()).await?;
-    let jetstream = JetStream::new(client.clone(), options.js_domain.clone());
-    let folder = data.map(|data| data.join(file_name(&member.node)));
-    let owner = Owner { list: Some(list), folder, health: health.clone(), ..Owner::default() };
-    let (services, service_replies) =
-        Services::new(&jetstream, &member.cluster, metrics.clone(), &owner, &warn);
-    let wire = Wire::new(client.clone(), names.clone(), &member.node, &member.nodes, metrics.clone());
-    let mut server = Server {
-        inputs: Inputs { messages, all_status, status, upgrade_requests, service_replies, events, warnings },
-        node,
-        names,
-        member,
-        client,
-        wire,
-        requests,
-        has_called_clients: false,
-        disk_loss: None,
-        services,
-        formats: Formats::default(),
-        metrics,
-        health,
-        reload,
-        plugin: options.plugin,
-        bundled: options.is_bundled.then(|| plugin.version().into()),
-        last_swap: None,
-        rejected_earlier: None,
-        version_changed: None,
-        upgrade_request: None,
-        last_outcome: None,
-        began: Instant::now(),
-        connection_error: String::new(),
-    };
-    server.run(&stopped, format_requests).await
-}
-
-/// Waits for the first connection to a server, and logs each new reason why it fails.
-async fn first_connection(
-    node: &mut Node<Process>,
-    name: &str,
-    (access, options): &(Access, ConnectOptions),
-    events: &mut Events,
-) {
-    let mut logged = String::new();
-    while let Some(event) = events.recv().await {
-        if let Event::Connected = event {
-            return;
-        }
-        let text = event.to_string();
-        if text != logged {
-            // The event omits the cause, but a separate attempt to connect returns it.
-            let reason = access.connect_once(options.clone()).await.err();
-            let reason = reason.map_or_else(|| text.clone(), |error| format!("{error:#}"));
-            node.log(Level::Warn, &format!("{name} is waiting for a NATS connection: {reason}"));
-            logged = text;
-        }
-    }
-}
-
-/// Logs each new reason why reconnecting fails, such as an expired certificate. The client's events omit it,
-/// but a separate attempt to connect returns it.
-async fn explain_disconnections(
-    client: Client,
-    (access, options): (Access, ConnectOptions),
-    warn: mpsc::Sender<String>,
-) {
-    let mut logged = None;
-    loop {
-        tokio::time::sleep(DIAGNOSIS_INTERVAL).await;
-        let reason = match client.connection_state() {
-            State::Connected => None,
-            _ => access.connect_once(options.clone()).await.err().map(|error| format!("{error:#}")),
-        };
-        if let Some(text) = reason.clone().filter(|_| reason != logged) {
-            let _ = warn.try_send(text);
-        }
-        logged = reason;
-    }
-}
-
-struct Server {
+struct Server<'a> {
     inputs: Inputs,
     node: Node<Process>,
+    /// Set if the node is replicated.
+    active: Option<Active<'a>>,
     names: Names,
     member: Member,
     client: Client,
@@ -201,7 +72,7 @@ struct Server {
     formats: Formats,
     metrics: Metrics,
     health: Health,
-    reload: Reload,
+    reload: &'a Reload,
     plugin: Plugin,
     /// For a bundled plugin, the hash of the version that each start unpacks to the plugin's file.
     bundled: Option<blake3::Hash>,
@@ -241,28 +112,41 @@ enum Woken {
     Version,
     /// The admission of a new version has ended.
     Admission(Verdict),
+    /// A commit has released these messages.
+    Committed(Vec<Held>),
+    Deposed,
     /// A timer or a deadline is due, or the disk has finished a sync.
     Alarm,
     Stop,
 }
 
-impl Server {
-    async fn run(&mut self, stopped: &UnixStream, format_requests: Subscriber) -> Result<End> {
-        let version = async_socket(version_ready(&self.reload))?;
+impl Server<'_> {
+    /// Returns `None` if the process was deposed.
+    async fn run(&mut self, stopped: &UnixStream, format_requests: Subscriber) -> Result<Option<End>> {
+        let version = async_socket(version_ready(self.reload))?;
         let mut disk = None;
         let mut ends_at = None;
         let file = self.plugin.version.clone();
-        let mut handled = fallback::restore(&mut self.node, &self.reload, &self.member.node);
+        let mut handled = match self.active {
+            Some(_) => Ok(()),
+            None => fallback::restore(&mut self.node, self.reload, &self.member.node),
+        };
         if handled.is_ok() {
-            self.admit_start(format_requests).await?;
+            if let Err(refusal) = self.admit_start(format_requests).await {
+                self.leave().await;
+                return Err(refusal);
+            }
             handled = self.start();
         }
         self.report_swaps().await;
-        if self.plugin.version != file {
+        let rejected = self.active.as_ref().and_then(|it| it.versions.rejected_file(it.gate.lineage()));
+        if let Some(file) = rejected.or(Some(file).filter(|file| *file != self.plugin.version)) {
             self.report_earlier_rollback(file);
         }
         loop {
-            self.record_replies();
+            if handled.is_ok() {
+                self.record_version();
+            }
             self.send().await;
             let now_ns = self.node.environment().now_ns();
             self.expire_requests(now_ns, "the plugin did not reply within --request-timeout").await;
@@ -270,17 +154,18 @@ impl Server {
                 self.check_disk();
             }
             if let Some(loss) = self.disk_loss.clone().filter(|_| ends_at.is_none()) {
-                return self.halt(&loss, stopped).await;
+                return self.halt(&loss, stopped).await.map(Some);
             }
             if let Err(fatal) = handled {
                 report_fatal(&mut self.node, &self.member.node, &fatal);
-                self.finish().await;
-                return Ok(End::Trapped);
+                self.leave().await;
+                return Ok(Some(End::Trapped));
             }
             if ends_at.is_some_and(|end| Instant::now() >= end || !self.node.is_awaited()) {
-                self.finish().await;
-                return Ok(End::Finished);
+                self.leave().await;
+                return Ok(Some(End::Finished));
             }
+            self.commit(false)?;
             if disk.is_none() {
                 let ready = file_disk(self.node.environment()).map(|disk| async_socket(disk.ready()));
                 disk = ready.transpose()?;
@@ -289,6 +174,10 @@ impl Server {
             let woken = in_next_turn(self.wait(&version, disk.as_ref(), stopped, ends_at)).await;
             let began = Instant::now();
             self.health.lock().busy_since = Some(began);
+            if let Woken::Deposed = woken {
+                self.node.log(Level::Warn, "this process is no longer active, and drops its open requests");
+                return Ok(None);
+            }
             if let Woken::Stop = woken {
                 self.node.log(Level::Info, "shutting down after replying to the requests in flight");
                 withdraw_rehearsal(&mut self.node);
@@ -299,11 +188,26 @@ impl Server {
         }
     }
 
+    /// Stops listening, refuses the requests that have arrived until then, and finishes.
+    async fn leave(&mut self) {
+        self.inputs.messages.close();
+        let deadline = (Instant::now() + FLUSH_TIMEOUT).into();
+        while let Ok(Some(message)) = timeout_at(deadline, self.inputs.messages.next()).await {
+            if self.names.sender(message.reply.as_deref()).is_some_and(|src| is_client(&src)) {
+                // A refusal does not reach the plugin, so it cannot fail.
+                let _ = self.receive(&message, true).await;
+                self.send().await;
+            }
+        }
+        self.finish().await;
+    }
+
     /// Replies to the requests that are still open, and waits until the last messages have left.
     async fn finish(&mut self) {
-        fallback::record_before_exit(&mut self.node, &self.reload);
+        fallback::record_before_exit(&mut self.node, self.reload);
         self.expire_requests(u64::MAX, "the node stopped before its plugin replied").await;
-        let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.client.flush()).await;
+        self.resign().await;
+        let _ = timeout(FLUSH_TIMEOUT, self.client.flush()).await;
     }
 
     fn check_disk(&mut self) {
@@ -364,22 +268,25 @@ impl Server {
         ends_at: Option<Instant>,
     ) -> Woken {
         let now_ns = self.node.environment().now_ns();
-        let alarm_ns = fallback::next_alarm_ns(&mut self.node, &self.reload);
-        let alarm_ns = alarm_ns.into_iter().chain(self.requests.next_deadline_ns()).min();
+        let alarm_ns = fallback::next_alarm_ns(&mut self.node, self.reload);
+        let has_room = !self.is_congested();
+        let alarm_ns =
+            alarm_ns.filter(|_| has_room).into_iter().chain(self.requests.next_deadline_ns()).min();
         let alarm = alarm_ns.map(|alarm_ns| Duration::from_nanos(alarm_ns.saturating_sub(now_ns)));
         let alarm = alarm.map(|after| Instant::now() + after).into_iter().chain(ends_at).min();
         let Inputs { messages, all_status, status, upgrade_requests, service_replies, events, warnings } =
             &mut self.inputs;
-        let admission = &mut self.formats.admission;
+        let (admission, active) = (&mut self.formats.admission, self.active.as_mut());
         tokio::select! {
             () = wait_readable(stopped), if ends_at.is_none() => Woken::Stop,
             () = wait_readable(version), if admission.is_empty() => Woken::Version,
             Some(verdict) = admission.join_next() => Woken::Admission(verdict.expect("an admission does not panic")),
             () = async { wait_readable(disk.expect("it is there")).await }, if disk.is_some() => Woken::Alarm,
-            Some(answer) = service_replies.recv() => Woken::ServiceReply(answer),
+            Some(held) = OptionFuture::from(active.map(|it| it.gate.release())) => held.map_or(Woken::Deposed, Woken::Committed),
+            Some(answer) = service_replies.recv(), if has_room => Woken::ServiceReply(answer),
             Some(event) = events.recv() => Woken::Connection(event),
             Some(warning) = warnings.recv() => Woken::Warning(warning),
-            Some(message) = messages.next() => Woken::Message(message),
+            Some(message) = messages.next(), if has_room => Woken::Message(message),
             Some(request) = all_status.next() => Woken::StatusRequest(request),
             Some(request) = status.next() => Woken::StatusRequest(request),
             Some(upgrade_request) = upgrade_requests.next() => Woken::UpgradeRequest(upgrade_request),
@@ -394,6 +301,9 @@ impl Server {
                 self.receive(&message, is_ending).await?;
                 // Handle the messages that are already queued in the same batch.
                 for _ in 1..MAX_BATCH {
+                    if self.is_congested() {
+                        break;
+                    }
                     let Some(message) = self.inputs.messages.take() else { break };
                     self.receive(&message, is_ending).await?;
                 }
@@ -423,12 +333,19 @@ impl Server {
             Woken::UpgradeRequest(upgrade_request) => self.start_upgrade(upgrade_request).await?,
             Woken::Version => self.admit_new_version()?,
             Woken::Admission(verdict) => self.end_admission(verdict).await?,
-            Woken::Alarm | Woken::Stop => {}
+            Woken::Committed(held) => {
+                for (kind, dest, body) in held {
+                    self.transmit(kind, &dest, &body).await;
+                }
+            }
+            Woken::Alarm | Woken::Stop | Woken::Deposed => {}
         }
         self.expire_upgrade().await?;
         finish_syncs(&mut self.node)?;
-        fire(&mut self.node)?;
-        fallback::record(&mut self.node, &self.reload);
+        if !self.is_congested() {
+            fire(&mut self.node)?;
+        }
+        fallback::record(&mut self.node, self.reload);
         self.report_swaps().await;
         Ok(())
     }
@@ -509,31 +426,54 @@ impl Server {
         self.node.receive(now_ns, message).map_err(|trap| (format!("on a message from {src}"), trap))
     }
 
-    /// Sends the messages in the node's outbox, and counts those that are lost.
+    /// Sends the messages in the node's outbox, or puts them behind the gate.
     async fn send(&mut self) {
         self.update_running_format();
-        let Server { node, member, wire, services, formats, metrics, health, .. } = self;
-        let (outbox, mut lost) = (node.outbox(), Vec::new());
+        let mut outbox = std::mem::take(self.node.outbox());
         for (dest, body) in outbox.messages() {
-            if member.nodes.iter().any(|node| node == dest) {
-                health.lock().calls.open_call(Instant::now(), dest, body);
+            if is_client(dest) {
+                self.close_request(dest, body);
+            } else {
+                self.services.note(dest, body, &self.formats.of_outbox);
             }
-            if services.call(dest, body, &formats.of_outbox) {
-                metrics.sent(metrics::SERVICE);
-            } else if let Err(reason) = wire.send(dest, body).await {
-                wire.send_error_for(dest, body, reason).await;
-                let what = format!("a message to {dest} of {} bytes", body.len());
-                // A client that cannot receive its reply does not make this node unhealthy.
-                if reason == wire::DISCONNECTED || !is_client(dest) {
-                    health.lock().record_send_failure(Instant::now(), format!("{what} ({reason})"));
-                }
-                lost.push((reason, what));
-            }
+            self.post(Outgoing::Message, dest, body).await;
         }
         outbox.clear();
-        for (reason, what) in lost {
-            self.lost(reason, &what, 1);
+        *self.node.outbox() = outbox;
+    }
+
+    /// Sends a message now, and counts it if it is lost.
+    async fn transmit(&mut self, kind: Outgoing, dest: &str, body: &str) {
+        match kind {
+            Outgoing::Message => self.transmit_message(dest, body).await,
+            Outgoing::Error => {
+                if let Err(reason) = self.wire.send_final(dest, body.to_owned()).await {
+                    self.lost(reason, &format!("an error reply to {dest}"), 1);
+                }
+            }
+            Outgoing::Outcome => {
+                let _ = timeout(FLUSH_TIMEOUT, self.client.publish(dest.to_owned(), body.to_owned().into()))
+                    .await;
+            }
         }
+    }
+
+    async fn transmit_message(&mut self, dest: &str, body: &str) {
+        if is_client(dest) {
+            self.record_reply(dest, body);
+        } else if self.services.call(dest, body) {
+            return self.metrics.sent(metrics::SERVICE);
+        } else if self.member.nodes.iter().any(|node| node == dest) {
+            self.health.lock().calls.open_call(Instant::now(), dest, body);
+        }
+        let Err(reason) = self.wire.send(dest, body).await else { return };
+        self.wire.send_error_for(dest, body, reason).await;
+        let what = format!("a message to {dest} of {} bytes", body.len());
+        // A client that cannot receive its reply does not make this node unhealthy.
+        if reason == wire::DISCONNECTED || !is_client(dest) {
+            self.health.lock().record_send_failure(Instant::now(), format!("{what} ({reason})"));
+        }
+        self.lost(reason, &what, 1);
     }
 }
 

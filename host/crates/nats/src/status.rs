@@ -1,5 +1,6 @@
 //! The format of a node's status reply, and the client that collects the replies of a cluster.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::path::PathBuf;
@@ -15,6 +16,7 @@ use serde_json::value::RawValue;
 use super::counters::Counters;
 use super::membership::describe_conflict;
 use super::names::Names;
+use super::replica::{Role, Standing};
 
 /// How long to wait for the nodes' status replies.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(2);
@@ -65,6 +67,9 @@ pub struct Report {
     /// The node's configuration, counters and state.
     #[serde(flatten, skip_deserializing)]
     pub status: Status,
+    /// The process's role and lag, if the node is replicated.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub replica: Option<Standing>,
     /// The reasons why the node is unhealthy; empty if it is healthy.
     pub problems: Vec<String>,
     /// The outcome of the last hot swap, if there was one.
@@ -167,6 +172,17 @@ impl Report {
         Ok(Report { status: serde_json::from_slice(payload)?, ..serde_json::from_slice(payload)? })
     }
 
+    /// Whether this process runs the node's plugin. A standby and a deposed process do not.
+    pub fn is_active(&self) -> bool {
+        self.replica.as_ref().is_none_or(|standing| standing.role == Role::Active)
+    }
+
+    /// The node's name, with the process if the node is replicated.
+    pub fn title(&self) -> String {
+        let process = self.replica.as_ref().map(|it| format!(" ({} {})", it.role.name(), it.process));
+        self.status.node.clone() + &process.unwrap_or_default()
+    }
+
     /// Whether this report, from [`reports_with_files`], has all that an upgrade needs.
     pub fn supports_upgrades(&self) -> bool {
         self.requests.is_some() && self.file.is_some()
@@ -183,7 +199,9 @@ pub fn problems(reports: &[Report]) -> Vec<String> {
     let statuses = || reports.iter().map(|report| &report.status);
     let mut problems = Vec::new();
     for node in members(reports) {
-        match statuses().filter(|status| status.node == *node).count() {
+        let processes = || reports.iter().filter(|report| report.status.node == *node);
+        match processes().filter(|report| report.is_active()).count() {
+            0 if processes().count() > 0 => problems.push(format!("{node} has no active process")),
             0 => problems.push(format!("{node} is not responding: it is down, disconnected or stuck")),
             1 => {}
             count => problems.push(format!("{count} processes are running as {node}; stop all but one")),
@@ -195,7 +213,7 @@ pub fn problems(reports: &[Report]) -> Vec<String> {
         problems.push(describe_conflict((&one.node, &one.nodes), (&other.node, &other.nodes)));
     }
     for report in reports {
-        problems.extend(report.problems.iter().map(|problem| format!("{}: {problem}", report.status.node)));
+        problems.extend(report.problems.iter().map(|problem| format!("{}: {problem}", report.title())));
     }
     problems
 }
@@ -212,40 +230,65 @@ impl Plugin {
         self.version = version_of(hash);
     }
 
+    /// The hash of the file's present contents, or `None` if it is unreadable.
+    pub(super) fn read_hash(&self) -> Option<blake3::Hash> {
+        std::fs::read(&self.path).ok().map(|contents| blake3::hash(&contents))
+    }
+
     pub(super) fn name(&self) -> String {
         self.path.file_stem().unwrap_or_default().to_string_lossy().into_owned()
     }
 }
 
-/// Requests the status of all nodes, and returns the replies sorted by name. It returns shortly after every
-/// known member has replied, or at a timeout. If two processes have the same name, both are listed.
-pub async fn ask(client: &Client, names: &Names) -> Result<Vec<Status>> {
-    Ok(reports(client, names).await?.into_iter().map(|report| report.status).collect())
-}
-
-/// Like [`ask`], with each node's health.
+/// Requests the status of all processes, and returns the replies sorted by node. It returns shortly after every
+/// known member has replied, or at a timeout.
 pub async fn reports(client: &Client, names: &Names) -> Result<Vec<Report>> {
-    collect(client, names, "").await
+    collect(client, names.all_status(), "", has_all_members).await
 }
 
 /// Like [`reports`], but each node also reads its plugin file.
 pub async fn reports_with_files(client: &Client, names: &Names) -> Result<Vec<Report>> {
-    collect(client, names, WITH_FILE).await
+    collect(client, names.all_status(), WITH_FILE, has_all_members).await
 }
 
-async fn collect(client: &Client, names: &Names, request: &'static str) -> Result<Vec<Report>> {
+/// Like [`reports`], for the processes of one node.
+pub(super) async fn reports_of(client: &Client, names: &Names, node: &str) -> Result<Vec<Report>> {
+    collect(client, names.status(node), "", |_| true).await
+}
+
+fn has_all_members(found: &[Report]) -> bool {
+    members(found).into_iter().all(|node| found.iter().any(|it| it.status.node == *node && it.is_active()))
+}
+
+/// Of a replicated node's processes that report themselves as active, only the one with the latest entry is.
+fn mark_deposed(found: &mut [Report]) {
+    for processes in found.chunk_by_mut(|one, other| one.status.node == other.status.node) {
+        processes
+            .sort_by_key(|it| it.replica.as_ref().map(|it| (it.role != Role::Active, Reverse(it.position))));
+        let claims =
+            processes.iter_mut().filter_map(|it| it.replica.as_mut()).filter(|it| it.role == Role::Active);
+        claims.skip(1).for_each(|standing| standing.role = Role::Deposed);
+    }
+}
+
+async fn collect(
+    client: &Client,
+    subject: String,
+    request: &'static str,
+    is_enough: fn(&[Report]) -> bool,
+) -> Result<Vec<Report>> {
     let inbox = client.new_inbox();
     let mut answers = client.subscribe(inbox.clone()).await?;
-    client.publish_with_reply(names.all_status(), inbox, request.into()).await?;
+    client.publish_with_reply(subject, inbox, request.into()).await?;
     let mut found = Vec::<Report>::new();
     let until = tokio::time::Instant::now() + REPLY_TIMEOUT;
     loop {
-        let has_replied = |node: &String| found.iter().any(|report| report.status.node == *node);
-        let is_complete = !found.is_empty() && members(&found).into_iter().all(has_replied);
+        let is_complete = !found.is_empty() && is_enough(&found);
         let until = if is_complete { until.min(tokio::time::Instant::now() + STRAGGLER_WAIT) } else { until };
         let Ok(Some(answer)) = tokio::time::timeout_at(until, answers.next()).await else { return Ok(found) };
         if let Ok(report) = Report::parse(&answer.payload) {
             found.insert(found.partition_point(|other| other.status.node <= report.status.node), report);
+            mark_deposed(&mut found);
         } else if answer.status.is_some() {
             return Ok(found); // The server reports that no node is subscribed.
         }

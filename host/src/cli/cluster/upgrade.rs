@@ -100,8 +100,9 @@ async fn upgrade_nodes(arguments: &Arguments) -> Result<ExitCode> {
         let stop = Reason::Unreachable.with(format!("{error:#}"));
         Summary::new(Some(&stop), &Progress::default(), &[], &[]).print()?;
     }
-    let (connection, reports) = connected?;
-    let members = status::members(&reports);
+    let (connection, processes) = connected?;
+    let reports: Vec<_> = processes.iter().filter(|it| it.is_active()).cloned().collect();
+    let members = status::members(&processes);
     let nodes: Vec<_> = if arguments.nodes.is_empty() {
         members.into_iter().collect()
     } else {
@@ -112,9 +113,10 @@ async fn upgrade_nodes(arguments: &Arguments) -> Result<ExitCode> {
     flag::register(SIGINT, Arc::clone(&may_exit))?;
     let progress = Progress { is_check: arguments.check, ..Progress::default() };
     let mut cluster = Cluster { connection, arguments, may_exit, progress };
-    let stop = cluster.upgrade(&nodes, &reports).await;
+    let stop = cluster.upgrade(&nodes, &reports, &processes).await;
     let stop = stop.unwrap_or_else(|error| Some(Reason::Unreachable.with(format!("{error:#}"))));
-    let after = cluster.connection.reports_with_files().await.unwrap_or_default();
+    let mut after = cluster.connection.reports_with_files().await.unwrap_or_default();
+    after.retain(Report::is_active);
     let chosen = || after.iter().filter(|it| nodes.contains(&&it.status.node));
     let advice = match stop.as_ref().map(|stop| stop.reason) {
         // The previous file may not read the new data either, so that problem has its own advice.
@@ -152,8 +154,13 @@ struct Cluster<'a> {
 }
 
 impl Cluster<'_> {
-    /// Returns the problem that stopped the upgrade or its check, if any.
-    async fn upgrade(&mut self, nodes: &[&String], reports: &[Report]) -> Result<Option<Stop>> {
+    /// Returns the problem that stopped the upgrade or its check, if any. `processes` includes the standbys.
+    async fn upgrade(
+        &mut self,
+        nodes: &[&String],
+        reports: &[Report],
+        processes: &[Report],
+    ) -> Result<Option<Stop>> {
         let Arguments { check, force, finish, late_after, wait_for, .. } = *self.arguments;
         if let Some(Report { status, .. }) = reports.iter().find(|it| !it.supports_upgrades()) {
             return Ok(Some(Reason::OlderHost.with(format!(
@@ -163,17 +170,20 @@ impl Cluster<'_> {
         }
         for node in nodes {
             let count = reports.iter().filter(|report| report.status.node == **node).count();
-            if count != 1 {
+            if count == 0 && processes.iter().any(|it| it.status.node == **node) {
+                return Ok(Some(
+                    Reason::Unhealthy.with(format!("{node} has no active process, so no node was upgraded")),
+                ));
+            } else if count != 1 {
                 return Ok(Some(Reason::UnknownNode.with(format!(
                     "{count} processes respond as {node:?}, so no node was upgraded; to upgrade only some nodes, name them"
                 ))));
             }
         }
+        let files = processes.iter().filter(|it| nodes.contains(&&it.status.node));
+        let mismatch = versions::mismatch(files.filter_map(|it| Some((it.title(), versions::in_file(it)?))));
         let nodes: &Vec<_> =
             &nodes.iter().filter_map(|node| reports.iter().find(|it| it.status.node == **node)).collect();
-        let mismatch = versions::mismatch(
-            nodes.iter().filter_map(|it| Some((&*it.status.node, versions::in_file(it)?))),
-        );
         let obstacle = mismatch.map(|text| Reason::DifferentFiles.with(text)).or_else(|| {
             versions::earlier_crash(nodes, reports)
                 .filter(|_| !force)

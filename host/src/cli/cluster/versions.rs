@@ -8,21 +8,21 @@ use glomers_protocol::HOST;
 const UNREADABLE: &str = "an unreadable file";
 
 /// One phrase for each version, such as "0123 on n1, n2", from pairs of a node and its version.
-fn grouped<'a>(versions: impl Iterator<Item = (&'a str, &'a str)>) -> Vec<String> {
-    let mut nodes = BTreeMap::<_, Vec<_>>::new();
-    versions.for_each(|(node, version)| nodes.entry(version).or_default().push(node));
+fn grouped<'a>(versions: impl Iterator<Item = (impl Into<String>, &'a str)>) -> Vec<String> {
+    let mut nodes = BTreeMap::<_, Vec<String>>::new();
+    versions.for_each(|(node, version)| nodes.entry(version).or_default().push(node.into()));
     nodes.iter().map(|(version, nodes)| format!("{version} on {}", nodes.join(", "))).collect()
 }
 
 /// Describes the difference, unless these nodes' files all have one version.
-pub(super) fn mismatch<'a>(files: impl Iterator<Item = (&'a str, &'a str)>) -> Option<String> {
+pub(super) fn mismatch<'a>(files: impl Iterator<Item = (impl Into<String>, &'a str)>) -> Option<String> {
     let groups = Some(grouped(files)).filter(|groups| groups.len() > 1)?.join("; ");
     Some(format!("the nodes have different plugin files ({groups}); copy the new file to every machine"))
 }
 
 /// Names the running versions, if there are several.
 pub(super) fn mixture(reports: &[Report]) -> Option<String> {
-    let groups = grouped(reports.iter().map(|it| (&*it.status.node, &*it.status.version)));
+    let groups = grouped(reports.iter().map(|it| (it.title(), &*it.status.version)));
     (groups.len() > 1).then(|| groups.join("; "))
 }
 

@@ -13,7 +13,7 @@ use glomers_runtime::node::{DiskFormat, Environment, log_prefix};
 use serde_json::json;
 
 use super::copy;
-use super::disk::{FileDisk, has_disk};
+use super::disk::{FileDisk, TrackedDisk, has_disk};
 
 /// An environment that uses the operating system's clocks and random numbers, keeps the disk in a directory,
 /// and logs to standard error.
@@ -68,6 +68,7 @@ pub struct Data {
 enum NodeDisk {
     File(FileDisk),
     Memory(Memory),
+    Tracked(TrackedDisk),
 }
 
 impl Process {
@@ -86,6 +87,19 @@ impl Process {
     /// decide that, because most SDKs always import the interface.
     pub fn forbid_memory_disk(&mut self) {
         self.allows_memory_disk = false;
+    }
+
+    /// Gives the node this disk instead of a file. Call it before `init`.
+    pub fn set_tracked_disk(&mut self, disk: TrackedDisk) {
+        self.disk = Some(NodeDisk::Tracked(disk));
+    }
+
+    /// The disk from [`Process::set_tracked_disk`].
+    pub fn tracked_disk(&mut self) -> Option<&mut TrackedDisk> {
+        match &mut self.disk {
+            Some(NodeDisk::Tracked(disk)) => Some(disk),
+            _ => None,
+        }
     }
 
     /// The time at which the node's clock was zero.
@@ -185,6 +199,7 @@ impl Environment for Process {
         Ok(match self.disk.as_mut().expect("it has just been opened") {
             NodeDisk::File(file_disk) => file_disk,
             NodeDisk::Memory(memory) => memory,
+            NodeDisk::Tracked(tracked) => tracked,
         })
     }
 

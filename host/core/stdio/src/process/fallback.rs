@@ -57,6 +57,19 @@ fn copy_path(directory: &Path, rejected: Hash) -> PathBuf {
     directory.join(format!("{PREFIX}{rejected}.wasm"))
 }
 
+/// The copy in a node's directory, if there is one: the version that it replaces, and its contents.
+pub fn stored_copy(directory: &Path) -> io::Result<Option<(Hash, Vec<u8>)>> {
+    let rejected = fs::read_dir(directory)?.flatten().find_map(|entry| {
+        Hash::from_hex(entry.file_name().to_str()?.strip_prefix(PREFIX)?.strip_suffix(".wasm")?).ok()
+    });
+    rejected.map(|rejected| Ok((rejected, fs::read(copy_path(directory, rejected))?))).transpose()
+}
+
+/// Stops [`record`], for a driver that calls [`replace_copy`] itself.
+pub fn disable(reload: &Reload) {
+    *reload.files() = None;
+}
+
 /// The version that the node would run if it started with this file.
 pub fn version_after_restart(node: &mut Node<Process>, name: &str, file: Hash) -> Hash {
     let copy = directory(node, name).and_then(|directory| fs::read(copy_path(&directory, file)).ok());
@@ -147,7 +160,7 @@ pub fn next_alarm_ns(node: &mut Node<Process>, reload: &Reload) -> Option<u64> {
 
 /// Stores `contents`, if given, as the fallback for the `rejected` version, and removes all other fallback
 /// copies.
-fn replace_copy(directory: &Path, rejected: Hash, contents: Option<&[u8]>) -> io::Result<()> {
+pub fn replace_copy(directory: &Path, rejected: Hash, contents: Option<&[u8]>) -> io::Result<()> {
     let path = copy_path(directory, rejected);
     if let Some(contents) = contents {
         fs::create_dir_all(directory)?;

@@ -15,7 +15,7 @@ mod watch;
 use glomers_runtime::guest::{Limits, Plugin};
 use glomers_runtime::node::{CopyMethod, Node, Timeouts, new_node, require_restartable};
 
-pub use self::disk::{FileDisk, has_disk};
+pub use self::disk::{FileDisk, TrackedDisk, create_disk, has_disk};
 pub use self::environment::{Data, Formats, Log, LogFormat, Process, file_disk};
 pub use self::reload::{Load, Reload, Version, request_reload, take_version, version_ready};
 pub(crate) use self::stop::READER_CLOSED;
@@ -50,18 +50,18 @@ pub enum End {
 
 /// Creates a node that waits for `init`. If the plugin traps during startup, reports the trap and returns
 /// `None`.
-pub fn start(plugin: &Plugin, options: Options) -> Option<(Node<Process>, Reload)> {
+pub fn start(plugin: &Plugin, options: &Options) -> Option<Node<Process>> {
     let has_directory = options.data.directory.is_some();
     options.reload.files().take_if(|_| !has_directory);
     options.reload.log_changes(options.log);
-    let process = Process::new(options.log, options.data);
+    let process = Process::new(options.log, options.data.clone());
     let copy_method = CopyMethod::Subprocess(subprocess::SUBPROCESS);
-    match new_node(plugin, process, options.limits, options.timeouts, options.settings, copy_method) {
+    match new_node(plugin, process, options.limits, options.timeouts, options.settings.clone(), copy_method) {
         Ok(mut node) => {
             if has_directory {
                 require_restartable(&mut node);
             }
-            Some((node, options.reload))
+            Some(node)
         }
         Err(trap) => {
             Process::new(options.log, Data::default()).report("", "during startup", &trap);

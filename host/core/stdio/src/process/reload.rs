@@ -135,7 +135,7 @@ impl Reload {
     }
 
     /// Compiles another file on this thread.
-    pub(super) fn compile(&self, contents: &[u8]) -> Result<Plugin> {
+    pub fn compile(&self, contents: &[u8]) -> Result<Plugin> {
         compile(&self.load, contents)
     }
 

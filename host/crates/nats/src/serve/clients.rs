@@ -3,25 +3,28 @@
 
 use std::time::Instant;
 
-use glomers_protocol::{ErrorCode, MsgId, is_client, json};
+use glomers_protocol::{ErrorCode, MsgId, json};
 use glomers_services::{in_reply_to, kv};
 
 use super::Server;
 use crate::names::awaits_reply;
 use crate::outcomes::ErrorReply;
+use crate::replica::Outgoing;
 
-impl Server {
-    /// Records the outcomes of the client requests that the outbox replies to.
-    pub(super) fn record_replies(&mut self) {
-        for (client, body) in self.node.outbox().messages().filter(|(dest, _)| is_client(dest)) {
-            let Some(request) = json::field(body, "in_reply_to") else {
-                self.has_called_clients |= json::field(body, "msg_id").is_some();
-                continue;
-            };
-            self.requests.close(client, request);
-            let error = ErrorReply::parse(body).inspect(|error| self.metrics.error_reply(error.code));
-            self.health.lock().record_reply(Instant::now(), (client, request), error);
+impl Server<'_> {
+    /// Notes a message from the plugin to a client, so that the host does not reply to the same request.
+    pub(super) fn close_request(&mut self, client: &str, body: &str) {
+        match json::field(body, "in_reply_to") {
+            Some(request) => self.requests.close(client, request),
+            None => self.has_called_clients |= json::field(body, "msg_id").is_some(),
         }
+    }
+
+    /// Records the outcome of a request, if this message to its client is a reply.
+    pub(super) fn record_reply(&mut self, client: &str, body: &str) {
+        let Some(request) = json::field(body, "in_reply_to") else { return };
+        let error = ErrorReply::parse(body).inspect(|error| self.metrics.error_reply(error.code));
+        self.health.lock().record_reply(Instant::now(), (client, request), error);
     }
 
     /// Replies with error 0 to the outside requests whose deadline is not after `until_ns`.
@@ -50,8 +53,6 @@ impl Server {
             return;
         }
         self.metrics.error_reply(code);
-        if let Err(reason) = self.wire.send_final(client, in_reply_to(msg_id, kv::error(code, text))).await {
-            self.lost(reason, &format!("an error reply to {client}"), 1);
-        }
+        self.post(Outgoing::Error, client, &in_reply_to(msg_id, kv::error(code, text))).await;
     }
 }

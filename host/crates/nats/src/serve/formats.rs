@@ -28,7 +28,7 @@ pub(super) struct Formats {
     pub of_outbox: Vec<u32>,
 }
 
-impl Server {
+impl Server<'_> {
     /// Fails unless the node may start with its version. From now on, it replies to its peers' `requests`.
     pub(super) async fn admit_start(&mut self, requests: Subscriber) -> Result<()> {
         let nodes = serde_json::to_string(&self.member.nodes)?;
@@ -47,7 +47,7 @@ impl Server {
 
     /// Takes the version that has been compiled, and swaps to it or begins its admission.
     pub(super) fn admit_new_version(&mut self) -> Result<(), Fatal> {
-        let Some(version) = take_version(&self.reload) else { return Ok(()) };
+        let Some(version) = take_version(self.reload) else { return Ok(()) };
         let Ok((plugin, _)) = &version.plugin else { return self.swap_to(version) };
         let declared = self.node.declared_format(plugin);
         let candidate = self.note_version(plugin.version(), declared);

@@ -13,7 +13,7 @@ use crate::request_types::RequestTypes;
 use crate::status::{Report, Status, WITH_FILE};
 use crate::{admission, duplicates, wire};
 
-impl Server {
+impl Server<'_> {
     /// Counts lost messages. To avoid flooding the log, it warns only when the total reaches another power of
     /// two.
     pub(super) fn lost(&mut self, reason: &'static str, what: &str, count: u64) {
@@ -104,8 +104,10 @@ impl Server {
         };
         let requests = Some(count(&mut self.health.lock().request_types));
         let calls = count(&mut self.health.lock().calls);
+        let replica = self.health.lock().replica(Instant::now());
         let mut report = Report {
             status,
+            replica,
             problems,
             last_swap: self.last_swap.clone(),
             on_probation: self.node.is_on_probation(),

@@ -15,6 +15,7 @@ use glomers_stdio::process::{Fatal, Process, Version, fallback, request_reload, 
 use tokio::task::JoinSet;
 
 use super::{FLUSH_TIMEOUT, Server};
+use crate::replica::Outgoing;
 use crate::status::{LastSwap, PluginFile, version_of};
 use crate::upgrade::{
     Action, MAX_SILENCE, Outcome, PENDING, RECEIPT, UNCHECKED, UNRECOVERED, UpgradeRequest, send_heartbeats,
@@ -56,7 +57,7 @@ fn trial(node: &mut Node<Process>) -> Option<LastSwap> {
     Some(LastSwap { outcome: outcome.to_owned(), text })
 }
 
-impl Server {
+impl Server<'_> {
     /// Acknowledges an upgrade request, and begins, renews or withdraws it.
     pub(super) async fn start_upgrade(&mut self, message: Message) -> Result<(), Fatal> {
         let upgrade_request = serde_json::from_slice(&message.payload);
@@ -117,7 +118,7 @@ impl Server {
         let (is_forced, is_check) = (upgrade == Action::Force, upgrade == Action::Check);
         let mut options = SwapOptions::default().forced(is_forced).check(is_check).single_attempt(!waits);
         options.is_upgrade = true;
-        request_reload(&self.reload, options);
+        request_reload(self.reload, options);
     }
 
     /// Withdraws a pending request whose command has gone, because nobody would watch a later swap.
@@ -147,7 +148,7 @@ impl Server {
         if let Some(upgrade_request) = &mut self.upgrade_request {
             upgrade_request.has_started |= version.options.is_upgrade;
         }
-        swap(&mut self.node, &self.reload, version)
+        swap(&mut self.node, self.reload, version)
     }
 
     /// Reports swaps, refusals and crashes to the status, the metrics, the health check and any open upgrade
@@ -213,7 +214,7 @@ impl Server {
     }
 
     pub(super) fn plugin_file(&mut self) -> PluginFile {
-        let file = std::fs::read(&self.plugin.path).ok().map(|contents| blake3::hash(&contents));
+        let file = self.plugin.read_hash();
         let started = |file| fallback::version_after_restart(&mut self.node, &self.member.node, file);
         PluginFile {
             version: file.map(version_of),
@@ -223,7 +224,6 @@ impl Server {
 
     async fn send_outcome(&mut self, subject: String, swap: LastSwap) {
         let outcome = Outcome { swap, version: self.plugin.version.clone() };
-        let payload = serde_json::to_vec(&outcome).expect("it is JSON");
-        let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.client.publish(subject, payload.into())).await;
+        self.post(Outgoing::Outcome, &subject, &serde_json::to_string(&outcome).expect("it is JSON")).await;
     }
 }

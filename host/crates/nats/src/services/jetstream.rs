@@ -15,7 +15,7 @@ pub(crate) struct JetStream {
 
 /// Why a request failed.
 #[derive(Deserialize)]
-pub(super) struct ApiError {
+pub(crate) struct ApiError {
     /// JetStream's code, or [`NO_RESPONSE`].
     pub err_code: u32,
     pub description: String,
@@ -35,7 +35,7 @@ impl JetStream {
     }
 
     /// The subject of an endpoint such as `STREAM.INFO.name`.
-    pub(super) fn api_subject(&self, endpoint: &str) -> String {
+    pub(crate) fn api_subject(&self, endpoint: &str) -> String {
         match &self.domain {
             Some(domain) => format!("$JS.{domain}.API.{endpoint}"),
             None => format!("$JS.API.{endpoint}"),
@@ -48,17 +48,24 @@ impl JetStream {
         if self.domain.is_some() { self.api_subject(&subject) } else { subject }
     }
 
-    pub(super) async fn request(
+    pub(crate) async fn request(
         &self,
         endpoint: &str,
         body: &Value,
         timeout: Duration,
     ) -> Result<Value, ApiError> {
-        let subject = self.api_subject(endpoint);
         let request = Request::new().payload(body.to_string().into()).timeout(Some(timeout));
+        self.send(self.api_subject(endpoint), request).await
+    }
+
+    /// Sends a request to any subject on which JetStream replies.
+    pub(crate) async fn send(&self, subject: String, request: Request) -> Result<Value, ApiError> {
         let unanswered = |description| ApiError { err_code: NO_RESPONSE, description };
         let reply = self.client.send_request(subject.clone(), request).await.map_err(|error| {
             unanswered(match (error.kind(), &self.domain) {
+                (RequestErrorKind::NoResponders, _) if !subject.starts_with('$') => {
+                    "it has no leader; check that most NATS servers run".to_owned()
+                }
                 (RequestErrorKind::NoResponders, None) => {
                     "no reachable NATS server has JetStream enabled; start the servers with --jetstream, or on \
                      a leaf node pass --js-domain".to_owned()

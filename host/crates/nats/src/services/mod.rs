@@ -13,9 +13,9 @@
 mod bucket;
 mod checks;
 mod formats;
-mod jetstream;
+pub(crate) mod jetstream;
 mod position;
-mod setup;
+pub(crate) mod setup;
 
 use std::path::PathBuf;
 use std::sync::atomic::AtomicU64;
@@ -125,11 +125,15 @@ impl Services {
         )
     }
 
-    /// Starts a service call in the background. Returns `false` if `service` is not the name of a service. If
-    /// the call is a write, its value has one of these `formats`.
-    pub fn call(&self, service: &str, body: &str, formats: &[u32]) -> bool {
+    /// Notes a message that has left the outbox. If it writes to a service, its value has one of these `formats`.
+    pub fn note(&self, dest: &str, body: &str, formats: &[u32]) {
+        self.all.iter().filter(|it| it.name == dest).for_each(|service| service.note_call(body, formats));
+    }
+
+    /// Starts a [noted](Services::note) call in the background. Returns `false` if `service` is not the name of a
+    /// service.
+    pub fn call(&self, service: &str, body: &str) -> bool {
         let Some(index) = NAMES.iter().position(|name| *name == service) else { return false };
-        self.all[index].note_call(body, formats);
         let (this, body) = (self.clone(), body.to_owned());
         tokio::spawn(async move {
             let began = Instant::now();

@@ -1,5 +1,5 @@
-//! Makes a bucket usable: checks the configuration of one that exists, or creates one that the servers and
-//! the account allow.
+//! Makes a bucket or another stream usable: checks the configuration of one that exists, or creates one that the
+//! servers and the account allow.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -11,7 +11,7 @@ use super::jetstream::{ApiError, JetStream};
 const NO_SUITABLE_PEERS: u32 = 10005;
 const INSUFFICIENT_STORAGE: u32 = 10047;
 const STREAM_NAME_IN_USE: u32 = 10058;
-pub(super) const STREAM_NOT_FOUND: u32 = 10059;
+pub(crate) const STREAM_NOT_FOUND: u32 = 10059;
 const REPLICAS_NEED_A_CLUSTER: u32 = 10074;
 const MAX_BYTES_REQUIRED: u32 = 10113;
 const NO_TIER_FOR_REPLICAS: u32 = 10120;
@@ -40,13 +40,13 @@ pub(super) async fn look_up(jetstream: &JetStream, name: &str) -> Result<Value, 
 }
 
 /// Microseconds since 1970.
-pub(super) fn now_us() -> u64 {
+pub(crate) fn now_us() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_micros() as u64
 }
 
 /// Checks a bucket's configuration, and returns the facts about it that the operator should know.
 pub(super) async fn adopt(jetstream: &JetStream, name: &str, config: &Value) -> Result<Vec<String>, String> {
-    if let Some(defect) = defect(name, config) {
+    if let Some(defect) = defect(config, &format!("$KV.{name}")) {
         return Err(format!(
             "the bucket {name} cannot be used, because {defect}; correct the stream KV_{name}, or choose another --cluster"
         ));
@@ -68,14 +68,14 @@ pub(super) async fn adopt(jetstream: &JetStream, name: &str, config: &Value) -> 
     Ok(warnings)
 }
 
-/// Describes the first setting that makes a stream unusable as a key-value store or lets it lose writes, if there is one.
-fn defect(name: &str, config: &Value) -> Option<String> {
-    let keys = format!("$KV.{name}.>");
+/// Describes the first setting that keeps a stream from storing the subjects under `prefix`, or lets it lose writes.
+pub(crate) fn defect(config: &Value, prefix: &str) -> Option<String> {
+    let keys = format!("{prefix}.>");
     let has_keys = config["subjects"]
         .as_array()
         .into_iter()
         .flatten()
-        .any(|it| *it == keys || *it == format!("$KV.{name}.*"));
+        .any(|it| *it == keys || *it == format!("{prefix}.*"));
     let is_limited = limit(config, "max_bytes").or(limit(config, "max_msgs")).is_some();
     let defects = [
         (config["mirror"].is_object(), "it is a mirror"),
@@ -94,22 +94,43 @@ fn defect(name: &str, config: &Value) -> Option<String> {
 }
 
 /// Reads a limit, or returns `None` for "unlimited", which JetStream writes as 0 or -1.
-pub(super) fn limit(object: &Value, field: &str) -> Option<u64> {
+pub(crate) fn limit(object: &Value, field: &str) -> Option<u64> {
     object[field].as_u64().filter(|limit| *limit > 0)
 }
 
-/// Creates a bucket. If the servers or the account cannot support the preferred configuration, it retries
-/// with fewer replicas or a size limit, and returns warnings. It succeeds if another node was quicker.
+/// Creates a bucket with [`create_stream`].
 pub(super) async fn create(jetstream: &JetStream, name: &str) -> Result<Vec<String>, ApiError> {
     // Timestamps are sequence numbers, so their bucket must start after any that it replaces.
     let first =
         if name.ends_with("lin-tso") { now_us() } else { now_us() / START_WINDOW_US * START_WINDOW_US };
+    let config = json!({
+        "name": format!("KV_{name}"),
+        "subjects": [format!("$KV.{name}.>")],
+        "max_msgs_per_subject": 1,
+        "allow_rollup_hdrs": true,
+        "first_seq": first,
+    });
+    create_stream(jetstream, &format!("the bucket {name}"), config).await
+}
+
+/// Creates a durable stream with these further settings. If the servers or the account cannot support the preferred
+/// configuration, it retries with fewer replicas or a size limit, and returns warnings about `what`. It succeeds if
+/// another node was quicker.
+pub(crate) async fn create_stream(
+    jetstream: &JetStream,
+    what: &str,
+    mut config: Value,
+) -> Result<Vec<String>, ApiError> {
+    let name = config["name"].as_str().unwrap_or_default().to_owned();
+    (config["storage"], config["discard"]) = ("file".into(), "new".into());
+    (config["allow_direct"], config["deny_delete"]) = (true.into(), true.into());
     let mut replicas = if jetstream.is_single_server() { 1 } else { REPLICAS };
     let (mut max_bytes, mut warnings) = (None, Vec::new());
-    let endpoint = format!("STREAM.CREATE.KV_{name}");
-    while let Err(error) =
-        jetstream.request(&endpoint, &config(name, first, replicas, max_bytes), CHANGE_TIMEOUT).await
-    {
+    let endpoint = format!("STREAM.CREATE.{name}");
+    loop {
+        (config["num_replicas"], config["max_bytes"]) =
+            (replicas.into(), max_bytes.map_or(json!(-1), Value::from));
+        let Err(error) = jetstream.request(&endpoint, &config, CHANGE_TIMEOUT).await else { break };
         // A cluster has one code for every failed placement, and gives the reason only as text.
         let lacks_space =
             error.err_code == INSUFFICIENT_STORAGE || error.description.contains("insufficient storage");
@@ -121,35 +142,17 @@ pub(super) async fn create(jetstream: &JetStream, name: &str) -> Result<Vec<Stri
             (REPLICAS_NEED_A_CLUSTER, _) if replicas > 1 => replicas = 1,
             (NO_TIER_FOR_REPLICAS, _) if replicas > 1 => {
                 replicas = 1;
-                warnings.push(format!(
-                    "the bucket {name} has one replica, because the account does not allow three"
-                ));
+                warnings.push(format!("{what} has one replica, because the account does not allow three"));
             }
             (NO_SUITABLE_PEERS, _) if replicas == REPLICAS && !lacks_space && !is_server_down => {
                 replicas = 2;
-                warnings.push(format!("the bucket {name} has two replicas, and needs both; add a third NATS server, and raise num_replicas of the stream KV_{name}"));
+                warnings.push(format!("{what} has two replicas, and needs both; add a third NATS server, and raise num_replicas of the stream {name}"));
             }
             _ => return Err(error),
         }
     }
-    warnings.extend(max_bytes.map(|bytes| format!("the bucket {name} is limited to {bytes} bytes, because the account requires a limit; for more, raise max_bytes of the stream KV_{name}")));
+    warnings.extend(max_bytes.map(|bytes| format!("{what} is limited to {bytes} bytes, because the account requires a limit; for more, raise max_bytes of the stream {name}")));
     Ok(warnings)
-}
-
-fn config(name: &str, first_seq: u64, replicas: u64, max_bytes: Option<u64>) -> Value {
-    json!({
-        "name": format!("KV_{name}"),
-        "subjects": [format!("$KV.{name}.>")],
-        "max_msgs_per_subject": 1,
-        "max_bytes": max_bytes.map_or(json!(-1), Value::from),
-        "storage": "file",
-        "num_replicas": replicas,
-        "discard": "new",
-        "allow_direct": true,
-        "allow_rollup_hdrs": true,
-        "deny_delete": true,
-        "first_seq": first_seq,
-    })
 }
 
 /// The size of a new bucket within the account's limits.

@@ -5,6 +5,7 @@
 mod guard;
 #[cfg(test)]
 mod tests;
+mod tracked;
 
 use std::collections::VecDeque;
 use std::fs::{self, File, OpenOptions};
@@ -24,6 +25,7 @@ use glomers_runtime::node::disk::{Contents, Disk, DiskLimits};
 use redb::{Database, DatabaseError, ReadableDatabase, ReadableTable, StorageError, TableDefinition};
 
 use self::guard::Guard;
+pub use self::tracked::TrackedDisk;
 
 /// The name of the database file in a node's data directory.
 const FILE: &str = "disk.redb";
@@ -82,6 +84,13 @@ impl Work {
 /// Whether the directory `data` contains a disk file for `node`.
 pub fn has_disk(data: &Path, node: &str) -> bool {
     data.join(file_name(node)).join(FILE).exists()
+}
+
+/// Creates a node's disk with these entries, or leaves no file. It fails if the disk exists.
+pub fn create_disk(data: &Path, node: &str, entries: Vec<Change>) -> anyhow::Result<()> {
+    let folder = data.join(file_name(node));
+    fs::create_dir_all(&folder)?;
+    create(&folder.join(FILE), |database| Ok(commit(database, vec![Work::Write(entries)]).map(drop)?))
 }
 
 impl FileDisk {
@@ -236,7 +245,7 @@ fn open_when_free(file: &Path) -> Result<Database, DatabaseError> {
 /// truncated, and counts as damaged.
 fn open(file: &Path) -> Result<Database, DatabaseError> {
     if !file.exists() {
-        create(file)?;
+        create::<DatabaseError>(file, |_| Ok(()))?;
     }
     let mut head = Vec::new();
     File::open(file)?.take(HEAD_BYTES).read_to_end(&mut head)?;
@@ -269,12 +278,15 @@ fn process_with_open(file: &Path) -> Option<u32> {
     ids.next().filter(|_| ids.next().is_none())
 }
 
-/// Creates an empty database, without replacing one that another process has just created.
-fn create(file: &Path) -> Result<(), DatabaseError> {
+/// Creates and fills a database, without replacing one that another process has just created.
+fn create<E: From<io::Error> + From<DatabaseError>>(
+    file: &Path,
+    fill: impl FnOnce(&Database) -> Result<(), E>,
+) -> Result<(), E> {
     let folder = fs::canonicalize(file.parent().unwrap_or(file))?;
     // A temporary file has the mode 0600.
     let new = tempfile::Builder::new().prefix(FILE).tempfile_in(&folder)?;
-    drop(Database::create(new.path())?);
+    fill(&Database::create(new.path())?)?;
     new.persist_noclobber(file).map_err(io::Error::from)?;
     File::open(&folder)?.sync_all()?;
     // The directories above may be new too. One that cannot be opened or synced was not created by this node.
