@@ -31,6 +31,7 @@ mod recovery;
 #[cfg(target_os = "linux")]
 mod rehearsal;
 mod renewal;
+mod replication;
 mod rollback;
 mod sandbox;
 mod services;

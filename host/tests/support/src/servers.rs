@@ -22,6 +22,8 @@ pub struct Servers {
     running: Vec<Option<Process>>,
     /// By server: where it listens for clients, and for other servers.
     ports: Vec<[u16; 2]>,
+    /// By server: the port to which the other servers connect.
+    routes: Vec<u16>,
     store: TempDir,
     config: PathBuf,
 }
@@ -34,6 +36,12 @@ impl Servers {
 
     /// The same with another configuration.
     pub fn with_config(program: Found, count: usize, text: &str) -> Servers {
+        Servers::with_routes(program, count, text, |port| port)
+    }
+
+    /// The same with proxies between the servers. `proxy` returns the port that leads to a server's route port, and
+    /// the configuration must advertise `$NATS_ROUTE_PROXY`.
+    pub fn with_routes(program: Found, count: usize, text: &str, proxy: impl FnMut(u16) -> u16) -> Servers {
         let store = tempfile::tempdir().unwrap();
         let config = store.path().join("nats.conf");
         // As the supplied files say, a single server has no `cluster` block.
@@ -42,11 +50,13 @@ impl Servers {
         // All at once, so that no port is given out twice.
         let free: Vec<_> = (0..2 * count).map(|_| TcpListener::bind("127.0.0.1:0").unwrap()).collect();
         let ports: Vec<_> = free.iter().map(|port| port.local_addr().unwrap().port()).collect();
+        let routes = ports.chunks(2).map(|ports| ports[1]).map(proxy).collect();
         drop(free);
         let mut servers = Servers {
             program,
             running: (0..count).map(|_| None).collect(),
             ports: ports.chunks(2).map(|ports| [ports[0], ports[1]]).collect(),
+            routes,
             store,
             config,
         };
@@ -62,9 +72,10 @@ impl Servers {
         command.args(["--addr", "127.0.0.1", "--port", &port.to_string(), "--name", &name]);
         command.arg("--store_dir").arg(self.store.path().join(&name));
         let routes: Vec<_> =
-            self.ports.iter().map(|[_, port]| format!("nats://route:linked@127.0.0.1:{port}")).collect();
+            self.routes.iter().map(|port| format!("nats://route:linked@127.0.0.1:{port}")).collect();
         command.env("NATS_ROUTE_PASSWORD", "linked").env("NATS_ROUTES", format!("[{}]", routes.join(",")));
         command.env("NATS_ROUTE_ADDRESS", format!("127.0.0.1:{route_port}"));
+        command.env("NATS_ROUTE_PROXY", format!("127.0.0.1:{}", self.routes[number]));
         let process = Process::start(&mut command);
         let began = Instant::now();
         while TcpStream::connect(("127.0.0.1", port)).is_err() {

@@ -80,7 +80,8 @@ pub(crate) struct Gate {
     pass: Option<(Pass, Progress)>,
     /// How many of [`Progress::bytes`] are no longer needed.
     trimmed_bytes: u64,
-    max_bytes: Option<u64>,
+    /// The stream's limit at the last check.
+    max_bytes: watch::Receiver<Option<u64>>,
 }
 
 impl Gate {
@@ -94,7 +95,8 @@ impl Gate {
         let (commits, queue) = mpsc::unbounded_channel();
         let (report, progress) = watch::channel(Progress::of(&writer, 0));
         let (id, lineage) = (writer.id, writer.head.plugin.clone());
-        let check = check_and_purge(writer.stream.clone(), progress.clone(), warn);
+        let (limit, max_bytes) = watch::channel(max_bytes);
+        let check = check_and_purge(writer.stream.clone(), progress.clone(), limit, warn);
         tokio::spawn(async {
             tokio::select! {
                 _ = write(writer, marker, queue, report) => {}
@@ -153,7 +155,7 @@ impl Gate {
         }
         let progress = *self.progress.borrow();
         if self.pass.is_none()
-            && trim::is_due(disk.contents(), progress.bytes - self.trimmed_bytes, self.max_bytes)
+            && trim::is_due(disk.contents(), progress.bytes - self.trimmed_bytes, *self.max_bytes.borrow())
         {
             self.pass = Some((Pass::new(disk.contents()), progress));
         }
@@ -225,12 +227,13 @@ async fn write(
 async fn check_and_purge(
     stream: Stream,
     mut progress: watch::Receiver<Progress>,
+    limit: watch::Sender<Option<u64>>,
     warn: mpsc::Sender<String>,
 ) {
     let mut has_failed = false;
     loop {
         let base = progress.borrow().base;
-        match stream.survey().await {
+        match stream.survey().await.inspect(|extent| _ = limit.send(extent.max_bytes)) {
             Ok(extent) if extent.first < base => {
                 let failure = stream.purge(base).await.err();
                 if let Some(reason) = failure.as_ref().filter(|_| !has_failed) {

@@ -1,0 +1,20 @@
+import { ErrorCode, RpcError, disk, node } from 'glomers';
+
+node.state({});
+
+node.on('sell', async ({ body: { seat, buyer } }) => {
+  if (!Number.isInteger(seat) || typeof buyer !== 'string') {
+    throw new RpcError(ErrorCode.MALFORMED_REQUEST, 'expected an integer `seat` and a string `buyer`');
+  }
+  const owner = disk.read(`seat/${seat}`) ?? buyer;
+  disk.write(`seat/${seat}`, owner);
+  await disk.sync();
+  if (owner !== buyer) throw new RpcError(ErrorCode.PRECONDITION_FAILED, 'the seat is sold');
+  return { type: 'sell_ok' };
+});
+
+node.on('owner', async ({ body: { seat } }) => {
+  const buyer = disk.read(`seat/${seat}`) ?? null;
+  await disk.sync();
+  return { type: 'owner_ok', buyer };
+});
