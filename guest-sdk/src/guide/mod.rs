@@ -13,6 +13,6 @@ macro_rules! chapters {
 
 chapters!(
     challenge_1 challenge_2 hot_swap challenge_3a challenge_3b challenge_3c challenge_3d challenge_3e challenge_4 challenge_5a challenge_5b
-    challenge_5c challenge_6a challenge_6b challenge_6c faults storage hunting libraries servers workloads cluster for_c for_go for_javascript
-    for_python for_zig
+    challenge_5c challenge_6a challenge_6b challenge_6c faults storage hunting libraries servers workloads cluster seats for_c for_go
+    for_javascript for_python for_zig
 );

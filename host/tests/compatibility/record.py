@@ -75,7 +75,7 @@ DISKS = {
     "txn-rw-register": ([{"type": "txn", "txn": [["w", 1, 7]]}], {"type": "txn", "txn": [["r", 1, None]]}),
 }
 # The keys and values of a bucket. The last key is too long for a subject, so the node stores its hash.
-ENTRIES = [(1, 7), ("a.b *>é", {"list": [1.5, None, "x"]}), ([1, "k"], "text"), ("k" * 5000, True)]
+ENTRIES = [("long", "v" * 5000), (1, 7), ("a.b *>é", {"list": [1.5, None, "x"]}), ([1, "k"], "text"), ("k" * 5000, True)]
 
 
 def host(arguments: str, status: int | None = 0, stdin: str = "") -> str:
@@ -217,24 +217,33 @@ def record_rejection() -> None:
 
 def record_buckets() -> None:
     """Archives the directory of a NATS server on which a node has used each service, and the node's data."""
+    record_server("cluster", ("lin-kv", "seq-kv", "lww-kv", "disk"), "")
+
+
+def record_stream() -> None:
+    """The same for a replicated node, with entries small enough that a commit has several."""
+    Path("small.conf").write_text("max_payload: 4096")
+    record_server("replicated", ("disk",), "--replicated", "--config", "small.conf")
+
+
+def record_server(name: str, places: tuple[str, ...], flags: str, *server_flags: str) -> None:
     with socket.create_server(("127.0.0.1", 0)) as probe:
         port = probe.getsockname()[1]
     address = ["--addr", "127.0.0.1", "--port", str(port)]
-    command = ["nats-server", "--jetstream", "--store_dir", "cluster/nats", *address]
+    command = ["nats-server", "--jetstream", "--store_dir", f"{name}/nats", *address, *server_flags]
     url = f"nats://127.0.0.1:{port}"
-    serve = f"serve --nats {url} --node n1 --nodes n1 --plugin plugins/keeper-A.wasm --data cluster/data"
+    serve = f"serve --nats {url} --node n1 --nodes n1 --plugin plugins/keeper-A.wasm --data {name}/data {flags}"
 
     def ask(body: dict) -> object:
         return json.loads(host(f"call --nats {url} --timeout 1m n1 {shlex.quote(json.dumps(body))}"))["value"]
 
     with running(command, "Server is ready"), running([HOST, *serve.split()], "serving"):
-        places = ("lin-kv", "seq-kv", "lww-kv", "disk")
         entries = [{"place": place, "key": key, "value": value} for place in places for key, value in ENTRIES][:-1]
         for entry in entries:
             ask({"type": "put", **entry, "value": "replaced"})
             ask({"type": "put", **entry})
-        Path("cluster/written.json").write_text(json.dumps({"entries": entries, "timestamp": ask({"type": "timestamp"})}))
-    save_archive("cluster", "cluster")
+        Path(name, "written.json").write_text(json.dumps({"entries": entries, "timestamp": ask({"type": "timestamp"})}))
+    save_archive(name, name)
 
 
 @contextmanager
@@ -355,6 +364,7 @@ if __name__ == "__main__":
         record_runs()
         record_rejection()
         record_buckets()
+        record_stream()
         record_sources()
         record_projects()
         record_states()

@@ -65,6 +65,7 @@ mod saves;
 mod script_programs;
 mod script_swaps;
 mod sdk_update;
+mod seat_docs;
 mod shell;
 mod starters;
 mod state_edits;

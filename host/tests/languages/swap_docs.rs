@@ -28,7 +28,7 @@ fn read(page: &str) -> String {
 }
 
 /// The language and the text of each fenced block.
-fn blocks(page: &str) -> impl Iterator<Item = (&str, &str)> {
+pub fn blocks(page: &str) -> impl Iterator<Item = (&str, &str)> {
     page.split("\n```").skip(1).step_by(2).map(|block| block.split_once('\n').unwrap())
 }
 
@@ -37,7 +37,7 @@ fn first_block<'a>(page: &'a str, name: &str) -> &'a str {
 }
 
 /// Whether a line has the parts of `shown`, in order.
-fn matches(shown: &str, line: &str) -> bool {
+pub fn matches(shown: &str, line: &str) -> bool {
     shown.split('…').try_fold(line, |rest, part| Some(rest.split_once(part)?.1)).is_some()
 }
 

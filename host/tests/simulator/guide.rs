@@ -126,7 +126,7 @@ fn is_abridged(shown: &str, said: &str) -> bool {
 
 #[test]
 fn excerpts_are_from_files_that_are_there() {
-    let sources = sources_below(&root().join("plugins"));
+    let sources = ["plugins", "host/examples"].map(|dir| sources_below(&root().join(dir))).concat();
     for (name, text) in chapters() {
         let languages = ["rust", "c", "go", "js", "python", "zig"];
         for (_, code) in

@@ -114,6 +114,38 @@ fn an_export_under_load_has_every_earlier_write_and_an_import_keeps_them() {
 
 #[test]
 #[ignore = "suite: replication"]
+fn the_commands_of_the_manual_work() {
+    with_nats(|program| {
+        let site = Site::with_one_server(program);
+        site.install(0, &version('A'));
+        let lines = include_str!("../../../docs/replication.md")
+            .lines()
+            .filter_map(|it| it.strip_prefix("    host "));
+        let [mut serve, mut export, mut import] = <[_; 3]>::try_from(Vec::from_iter(lines.map(|line| {
+            let line = line.replace(" /", " ./").replace("seats.wasm", "0.wasm");
+            let mut command = site.servers.host(&Vec::from_iter(line.split(' ')));
+            command.current_dir(site.servers.data());
+            command
+        })))
+        .unwrap();
+        let mut process = Process::start(&mut serve);
+        process.expect_logged("serving");
+        assert_eq!(site.client.call("seats", json!({"type": "sell", "id": 1}))["type"], "done");
+        assert!(run(&mut export).0);
+        drop(process);
+        assert_eq!(
+            site.client.request("$JS.API.STREAM.DELETE.DISK_glomers+seats", &json!({}))["success"],
+            true
+        );
+        assert!(run(&mut import).0);
+        let mut process = Process::start(&mut serve);
+        process.expect_logged("serving");
+        assert_eq!(site.client.call("seats", json!({"type": "audit"}))["sales"], json!([1]));
+    });
+}
+
+#[test]
+#[ignore = "suite: replication"]
 fn a_local_disk_and_a_replicated_one_are_never_confused() {
     with_nats(|program| {
         let site = Site::with_one_server(program);

@@ -13,7 +13,7 @@ use tokio::sync::{mpsc, watch};
 use tokio::time::sleep;
 
 use super::Role;
-use super::entry::Position;
+use super::entry::{Head, Position};
 use super::follower::Follower;
 use super::gate::Gate;
 use super::marker::Marker;
@@ -78,6 +78,7 @@ pub(super) async fn known_to_others(client: &Client, names: &Names, node: &str) 
     Ok(reports.iter().filter_map(|it| Some(it.replica.as_ref()?.position)).max().unwrap_or_default())
 }
 
+/// What a standby borrows from its process.
 pub(crate) struct Standby<'a> {
     pub jetstream: &'a JetStream,
     pub member: &'a Member,
@@ -87,6 +88,12 @@ pub(crate) struct Standby<'a> {
     pub health: &'a Health,
     pub metrics: &'a Metrics,
     pub warn: &'a mpsc::Sender<String>,
+}
+
+/// How long the log must be silent after this entry before a process with the version `own` claims the node.
+fn patience(head: &Head, own: &str) -> Duration {
+    let has_writer = !head.resigns && head.base != 0;
+    SILENCE * (u32::from(has_writer) + u32::from(!head.plugin.admits(own)))
 }
 
 impl Standby<'_> {
@@ -103,83 +110,79 @@ impl Standby<'_> {
         let known = marker.load()?.max(known_to_others(client, &names, node).await?);
         self.health.lock().standing().process = duplicates::identity(client);
         self.health.lock().standing().advance(known, Some(Instant::now()));
-        let version = self.reply_to_status_requests(&names).await?;
         let mut follower = Follower::new(Stream::new(self.jetstream.clone(), &names, node), known, limits);
+        let version = self.reply_to_status_requests(&names).await?;
+        loop {
+            let (extent, plugin) = self.await_silence(&mut follower, replica, &mut marker, &version).await?;
+            let mut writer = Writer::new(&follower.stream, &extent, &follower.replay, self.health);
+            writer.head.nodes.clone_from(&self.list.current);
+            if writer.commit(&[], |head| head.base = head.base.max(extent.origin)).await.is_err() {
+                continue;
+            }
+            marker.store(writer.position)?;
+            let (own, stream) = (version_of(plugin.version().into()), &follower.stream.name);
+            self.log(Level::Info, &format!("active with the version {own} and the stream {stream}"));
+            let mut health = self.health.lock();
+            (health.standing().role, health.is_serving) = (Role::Active, false);
+            let gate = Gate::new(writer, marker, extent.max_bytes, self.warn.clone());
+            return Ok((gate, TrackedDisk::new(follower.replay.contents, limits), plugin));
+        }
+    }
+
+    /// Follows the log until this process may claim the node.
+    async fn await_silence(
+        &self,
+        follower: &mut Follower,
+        replica: &mut Replica,
+        marker: &mut Marker,
+        version: &watch::Sender<String>,
+    ) -> Result<(Extent, guest::Plugin)> {
         let (mut silent_since, mut good_at, mut logged) = (Instant::now(), Instant::now(), String::new());
         loop {
             let (before, asked) = (follower.known, Instant::now());
-            let step = self.follow(&mut follower, replica).await;
+            let step = self.follow(follower, replica).await;
             // Silence counts only while the stream has a leader, so that its election deposes nobody.
             if step.is_err() || follower.known != before {
                 silent_since = Instant::now();
             }
-            match step {
+            let news = match step {
                 Ok((extent, plugin)) => {
-                    if follower.known != before || !replica.has_followed {
-                        marker.store(follower.known)?;
-                    }
+                    let (own, head) = (version_of(plugin.version().into()), &follower.replay.head);
+                    marker.store(follower.known)?;
                     (replica.has_followed, good_at) = (true, Instant::now());
-                    let own = version_of(plugin.version().into());
-                    let head = &follower.replay.head;
-                    let is_current = ["", &own].contains(&&*head.plugin.running);
-                    let patience =
-                        SILENCE * (u32::from(!head.resigns && head.base != 0) + u32::from(!is_current));
-                    self.record(&follower, asked, &own, &version);
-                    if silent_since.elapsed() >= patience {
-                        let mut writer =
-                            Writer::new(&follower.stream, &extent, &follower.replay, self.health);
-                        writer.head.nodes.clone_from(&self.list.current);
-                        if writer.commit(&[], |head| head.base = head.base.max(extent.origin)).await.is_ok() {
-                            marker.store(writer.position)?;
-                            self.health.lock().standing().role = Role::Active;
-                            self.health.lock().is_serving = false;
-                            self.log(
-                                Level::Info,
-                                &format!(
-                                    "active with the version {own} and the stream {}",
-                                    follower.stream.name
-                                ),
-                            );
-                            let gate = Gate::new(writer, marker, extent.max_bytes, self.warn.clone());
-                            return Ok((gate, TrackedDisk::new(follower.replay.contents, limits), plugin));
-                        }
-                        silent_since = Instant::now();
+                    self.record(follower, asked, &own, version);
+                    if silent_since.elapsed() >= patience(head, &own) {
+                        return Ok((extent, plugin));
                     }
-                    let remark = if is_current {
-                        String::new()
-                    } else {
-                        format!(", but the node runs {}", head.plugin.running)
-                    };
-                    self.log_once(
-                        &mut logged,
+                    let other = (!head.plugin.admits(&own))
+                        .then(|| format!(", but the node runs {}", head.plugin.running));
+                    Some((
                         Level::Info,
-                        format!("standing by with the version {own}{remark}"),
-                    );
+                        format!("standing by with the version {own}{}", other.unwrap_or_default()),
+                    ))
                 }
-                Err(_) if good_at.elapsed() < CONFIRMATION => {}
-                Err(Trouble::Refused(text)) => {
-                    ensure!(replica.has_followed, text);
-                    self.health.lock().disk_loss = Some(text.clone());
-                    self.log_once(&mut logged, Level::Error, text);
-                }
-                Err(Trouble::Unavailable(text)) => {
-                    self.health.lock().standing().obstacle.clone_from(&text);
-                    self.log_once(
-                        &mut logged,
-                        Level::Warn,
-                        format!("waiting for the stream {}: {text}", follower.stream.name),
-                    );
-                }
-                Err(Trouble::Absent) => {}
+                Err(_) if good_at.elapsed() < CONFIRMATION => None,
+                Err(Trouble::Refused(text)) if !replica.has_followed => bail!(text),
+                Err(trouble) => self.record_trouble(trouble, &follower.stream),
+            };
+            if let Some((level, text)) = news.filter(|(_, text)| *text != logged) {
+                self.log(level, &text);
+                logged = text;
             }
             sleep(POLL_INTERVAL).await;
         }
     }
 
-    fn log_once(&self, logged: &mut String, level: Level, text: String) {
-        if *logged != text {
-            self.log(level, &text);
-            *logged = text;
+    /// Tells the health check of the trouble, and returns a line for the log.
+    fn record_trouble(&self, trouble: Trouble, stream: &Stream) -> Option<(Level, String)> {
+        let mut health = self.health.lock();
+        match trouble {
+            Trouble::Refused(text) => Some((Level::Error, health.disk_loss.insert(text).clone())),
+            Trouble::Unavailable(text) => {
+                health.standing().obstacle.clone_from(&text);
+                Some((Level::Warn, format!("waiting for the stream {}: {text}", stream.name)))
+            }
+            Trouble::Absent => None,
         }
     }
 

@@ -34,6 +34,11 @@ impl Version {
 }
 
 impl Lineage {
+    /// Whether a start with this version would not change the node's version.
+    pub fn admits(&self, version: &str) -> bool {
+        self.running.is_empty() || self.running == version
+    }
+
     /// The lineage after a start, a swap or a rollback.
     pub fn with(&self, running: Hash, rejected: Option<Hash>) -> Lineage {
         let (running, new) = (version_of(running), rejected.map(version_of));

@@ -1,0 +1,63 @@
+//! Follows the guide's chapter on a replicated service on a terminal. A `text` block has output of the last command.
+
+use std::fs;
+use std::net::TcpListener;
+
+use glomers_test_support::process::eventually;
+use glomers_test_support::root;
+use glomers_test_support::terminal::Terminal;
+use glomers_test_support::tools::{with_language, with_nats};
+
+use crate::support::PATIENCE;
+use crate::swap_docs::{blocks, matches};
+
+/// Ends the background jobs of the page, also after a failure.
+struct Session(Terminal);
+
+impl Drop for Session {
+    fn drop(&mut self) {
+        self.0.run("jobs -p >jobs; kill -9 $(cat jobs); wait");
+    }
+}
+
+fn follow() {
+    let page = fs::read_to_string(root().join("guest-sdk/src/guide/seats.md")).unwrap();
+    let (place, mut output) = (tempfile::tempdir().unwrap(), String::new());
+    let Session(terminal) = &mut Session(Terminal::open(place.path()).with_patience(PATIENCE));
+    let port = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
+    terminal.export("NATS_URL", format!("127.0.0.1:{port}"));
+    terminal.run(&format!("alias nats-server='nats-server --port {port}'"));
+
+    for (language, text) in blocks(&page) {
+        match language {
+            "sh" => text.lines().for_each(|line| {
+                if line == "host cluster status" {
+                    // The page says that the reader waits for the processes.
+                    eventually("a healthy node", || terminal.run(line).status == Some(0));
+                }
+                output = terminal.run(line).assert_status(0).all.clone();
+            }),
+            "text" => {
+                let is_shown = |shown| output.lines().any(|line| matches(shown, line));
+                assert!(text.lines().all(is_shown), "{output}");
+            }
+            _ => {
+                let before = &page[..text.as_ptr().addr() - page.as_ptr().addr()];
+                let file =
+                    before.rsplit_once("Replace `").and_then(|(_, rest)| rest.split('`').next()).unwrap();
+                fs::write(place.path().join(file), text).unwrap();
+            }
+        }
+    }
+
+    let plugin = place.path().join("seats/plugin.js");
+    fs::write(&plugin, fs::read_to_string(&plugin).unwrap().replacen("await disk.sync();", "", 1)).unwrap();
+    let hunt = page.lines().find(|line| line.starts_with("host hunt")).unwrap();
+    terminal.run(hunt).assert_status(1).assert_shows(&["a seat is sold twice"]);
+}
+
+#[test]
+#[ignore = "suite: guide js python"]
+fn the_chapter_can_be_followed() {
+    with_language("js", |_| with_language("python", |_| with_nats(|_| follow())));
+}
