@@ -10,6 +10,10 @@ node.on('sell', async ({ body: { seat, buyer } }) => {
   disk.write(`seat/${seat}`, owner);
   await disk.sync();
   if (owner !== buyer) throw new RpcError(ErrorCode.PRECONDITION_FAILED, 'the seat is sold');
+  if (!disk.read(`paid/${seat}`)) {
+    await node.call('payments', { type: 'charge', seat, buyer, key: `seat/${seat}` });
+    disk.write(`paid/${seat}`, true);
+  }
   return { type: 'sell_ok' };
 });
 

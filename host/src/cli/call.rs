@@ -10,6 +10,7 @@ use clap::Args;
 use futures_util::StreamExt;
 use glomers_nats::fragments::{self, MAX_MESSAGE_BYTES, Reassembler, SendError};
 use glomers_nats::names::{FRAGMENTS_SUFFIX, Names};
+use glomers_nats::round_trip;
 use glomers_nats::{runtime, status};
 use glomers_protocol::{Body, HOST, json};
 
@@ -81,7 +82,11 @@ pub(super) fn run(arguments: Arguments) -> Result<ExitCode> {
     let body = if body == STDIN { read_body().context("standard input")? } else { body };
     let answer = runtime()?.block_on(async {
         let (client, names) = (nats.connect().await?, nats.names());
-        let Ok(answer) = tokio::time::timeout(timeout, request(&client, &names, &node, &body)).await else {
+        // An account's limit on the size of a message arrives after the connection has opened.
+if body.len() > SMALL_BYTES {
+round_trip(&client).await;
+}
+let Ok(answer) = tokio::time::timeout(timeout, request(&client, &names, &node, &body)).await else {
             bail!("{node} did not reply within {timeout:?}; the request may or may not have taken effect")
         };
         if let Some(answer) = answer? {
@@ -100,6 +105,9 @@ pub(super) fn run(arguments: Arguments) -> Result<ExitCode> {
     let is_error = Body::scan(&answer).is_ok_and(|answer| answer.is("error"));
     Ok(if is_error { ExitCode::FAILURE } else { ExitCode::SUCCESS })
 }
+
+/// No NATS server has a limit below this.
+const SMALL_BYTES: usize = 256;
 
 /// Returns the reply, or `None` if the node is not listening.
 async fn request(client: &Client, names: &Names, node: &str, body: &str) -> Result<Option<String>> {

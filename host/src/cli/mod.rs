@@ -110,6 +110,8 @@ enum Command {
 
 /// Parses the command line, runs the command, and reports an error in one line.
 pub fn main() -> ExitCode {
+    #[cfg(unix)]
+    node::handle_signals();
     glomers_protocol::HOST.set(&std::env::args_os().next().unwrap_or_default());
     #[cfg(target_os = "linux")]
     memory::prepare();

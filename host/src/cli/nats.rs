@@ -18,7 +18,7 @@ pub(super) struct Nats {
         long = "nats",
         value_name = "URL,URL",
         value_delimiter = ',',
-        env = "NATS_URL",
+        env = unless_empty("NATS_URL"),
         hide_env_values = true,
         default_value = "nats://127.0.0.1:4222"
     )]
@@ -31,27 +31,27 @@ pub(super) struct Nats {
     cluster: String,
 
     /// User name, or a token if no password is given.
-    #[arg(long, value_name = "NAME", env = "NATS_USER", hide_env_values = true, allow_hyphen_values = true)]
+    #[arg(long, value_name = "NAME", env = unless_empty("NATS_USER"), hide_env_values = true, allow_hyphen_values = true)]
     user: Option<String>,
 
     /// Password for --user.
     ///
     /// Prefer the environment variable, because other users of the machine can see command lines.
-    #[arg(long, value_name = "PASSWORD", env = "NATS_PASSWORD", hide_env_values = true, requires = "user")]
+    #[arg(long, value_name = "PASSWORD", env = unless_empty("NATS_PASSWORD"), hide_env_values = true, requires = "user")]
     #[arg(allow_hyphen_values = true)]
     password: Option<String>,
 
     /// Authentication token.
-    #[arg(long, value_name = "TOKEN", env = "NATS_TOKEN", hide_env_values = true, conflicts_with = "user")]
+    #[arg(long, value_name = "TOKEN", env = unless_empty("NATS_TOKEN"), hide_env_values = true, conflicts_with = "user")]
     #[arg(allow_hyphen_values = true)]
     token: Option<String>,
 
     /// NATS credentials file (.creds).
-    #[arg(long, value_name = "FILE", env = "NATS_CREDS")]
+    #[arg(long, value_name = "FILE", env = unless_empty("NATS_CREDS"))]
     creds: Option<PathBuf>,
 
     /// File that contains an NKey seed.
-    #[arg(long, value_name = "FILE", env = "NATS_NKEY")]
+    #[arg(long, value_name = "FILE", env = unless_empty("NATS_NKEY"))]
     nkey: Option<PathBuf>,
 
     /// Require TLS.
@@ -67,16 +67,21 @@ pub(super) struct Nats {
     tlsfirst: bool,
 
     /// CA certificates to trust in addition to the system's.
-    #[arg(long, value_name = "FILE", env = "NATS_CA")]
+    #[arg(long, value_name = "FILE", env = unless_empty("NATS_CA"))]
     tlsca: Option<PathBuf>,
 
     /// Client certificate to present to the server.
-    #[arg(long, value_name = "FILE", env = "NATS_CERT", requires = "tlskey")]
+    #[arg(long, value_name = "FILE", env = unless_empty("NATS_CERT"), requires = "tlskey")]
     tlscert: Option<PathBuf>,
 
     /// Private key for --tlscert.
-    #[arg(long, value_name = "FILE", env = "NATS_KEY", requires = "tlscert")]
+    #[arg(long, value_name = "FILE", env = unless_empty("NATS_KEY"), requires = "tlscert")]
     tlskey: Option<PathBuf>,
+}
+
+/// The variable from which a flag takes its value. An empty one counts as unset.
+pub(super) fn unless_empty(variable: &'static str) -> Option<&'static str> {
+    std::env::var_os(variable).is_none_or(|value| !value.is_empty()).then_some(variable)
 }
 
 /// Validates a name for use as part of a NATS subject.

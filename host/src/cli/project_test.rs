@@ -87,8 +87,11 @@ pub(super) fn entry(words: &str, directory: &Path) -> Result<Arguments> {
     let has_store = flags.run.is_set("store");
     let (run, spec) = (&mut *flags.run, &mut *flags.spec);
     let successors = spec.nemesis.iter_mut().flat_map(Faults::plugins_mut);
-    for plugin in
-        run.plugin.iter_mut().chain(successors).chain(spec.node_plugin.iter_mut().map(|it| &mut it.1))
+    for plugin in run
+        .plugin
+        .iter_mut()
+        .chain(successors)
+        .chain(spec.node_plugin.iter_mut().chain(&mut spec.service).map(|it| &mut it.1))
     {
         if let Ok(path) = dunce::canonicalize(directory.join(&*plugin)) {
             *plugin = as_argument(&path);

@@ -4,16 +4,18 @@ use std::net::ToSocketAddrs;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use anyhow::{Result, bail, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use glomers_campaign::trial::spec::shell::quoted_path;
-use glomers_nats::{Member, Options, Plugin};
+use glomers_nats::services::Outside;
+use glomers_nats::{Listen, Member, Options, Plugin};
 use glomers_protocol::file_name;
 use glomers_services as services;
 use glomers_stdio::process::has_disk;
 
-use super::nats::{Nats, name};
+use super::nats::{Nats, name, unless_empty};
 use super::node::{self, Loaded, Running};
+use super::plugin::setting;
 use super::{browse, bundled};
 
 /// Run one node of a real cluster over NATS, or browse stored runs.
@@ -66,6 +68,29 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "ADDRESS", value_parser = address)]
     http: Option<String>,
 
+    /// Take requests over HTTP on ADDRESS, such as `127.0.0.1:8000`.
+    ///
+    /// `POST /` has the request's JSON as its body, and the reply as its response. Beyond the loopback interface,
+    /// this needs a token.
+    #[arg(long, value_name = "ADDRESS", value_parser = address)]
+    listen: Option<String>,
+
+    /// Bearer token that each request to --listen must have.
+    ///
+    /// Prefer the environment variable, because other users of the machine can see command lines.
+    #[arg(long, value_name = "TOKEN", env = unless_empty("GLOMERS_LISTEN_TOKEN"), hide_env_values = true)]
+    listen_token: Option<String>,
+
+    /// Let the plugin call NAME at `nats:SUBJECT` or at an `https://` URL. Can be repeated.
+    #[arg(long, value_name = "NAME=ADDRESS")]
+    service: Vec<String>,
+
+    /// Send the headers in FILE with each call to the service NAME. Can be repeated.
+    ///
+    /// Each line has the form `Name: value`.
+    #[arg(long, value_name = "NAME=FILE", value_parser = setting)]
+    service_headers: Vec<(String, String)>,
+
     #[command(flatten, next_help_heading = "Plugin")]
     guest: Running,
 
@@ -82,9 +107,25 @@ fn address(text: &str) -> Result<String, String> {
 }
 
 pub(super) fn run(arguments: Arguments) -> Result<ExitCode> {
-    let Arguments { node, nodes, previous_nodes, replicated, nats, js_domain, http, guest, .. } = arguments;
+    let Arguments {
+        node,
+        nodes,
+        previous_nodes,
+        replicated,
+        nats,
+        js_domain,
+        http,
+        guest,
+        listen,
+        listen_token,
+        service,
+        service_headers,
+        ..
+    } = arguments;
     ensure!(nodes.contains(&node), "--node {node} is not one of --nodes {}", nodes.join(","));
     services::check_nodes(&nodes).map_err(anyhow::Error::msg)?;
+    let outside = outside_services(&service, &service_headers, &nodes)?;
+    let listen = listen.map(|address| Listen { address, token: listen_token.filter(|it| !it.is_empty()) });
     let Loaded { path, wasm, plugin, mut options } = guest.load()?;
     if let Some(data) = &mut options.data.directory {
         *data = cluster_directory(data, nats.names().cluster(), &node)?;
@@ -93,8 +134,43 @@ pub(super) fn run(arguments: Arguments) -> Result<ExitCode> {
     let is_bundled = bundled::is_unpacked(&path, &wasm);
     let (access, file) = (nats.access(), Plugin::new(path, &wasm));
     let replicated = replicated.then_some(wasm);
-    let cluster = Options { access, http, plugin: file, js_domain, is_bundled, previous_nodes, replicated };
+    let cluster = Options {
+        access,
+        http,
+        listen,
+        outside,
+        plugin: file,
+        js_domain,
+        is_bundled,
+        previous_nodes,
+        replicated,
+    };
     node::exit_status(|| glomers_nats::serve(&plugin, member, cluster, options))
+}
+
+/// The errors do not quote an address, because it may have a secret.
+fn outside_services(
+    flags: &[String],
+    headers: &[(String, String)],
+    nodes: &[String],
+) -> Result<Vec<Outside>> {
+    let parse = |flag: &String| {
+        flag.split_once('=')
+            .filter(|it| name(it.0).is_ok())
+            .map(|(name, it)| (name.to_owned(), it.to_owned()))
+    };
+    let all: Option<Vec<_>> = flags.iter().map(parse).collect();
+    let all = all.context("--service must have the form NAME=ADDRESS, such as payments=nats:pay.charge")?;
+    let names = Vec::from_iter(all.iter().map(|(name, _)| name.clone()));
+    services::check_outside(&names, nodes).map_err(anyhow::Error::msg)?;
+    if let Some((name, _)) = headers.iter().find(|(name, _)| !names.contains(name)) {
+        bail!("--service-headers names {name}, which no --service does");
+    }
+    let open = |(name, address): &(String, String)| {
+        let file = headers.iter().rfind(|(other, _)| other == name).map(|(_, file)| file.into());
+        Outside::new(name, address, file).with_context(|| format!("--service {name}"))
+    };
+    all.iter().map(open).collect()
 }
 
 /// The cluster's subdirectory of `--data`. Each cluster has its own, because node names can repeat across

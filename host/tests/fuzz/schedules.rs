@@ -45,7 +45,7 @@ fn trial() -> Trial {
     let plugin = Plugin::load(&sandbox, &Cache::for_user(), &component("lin-kv")).expect("a plugin");
     std::mem::forget(sandbox);
     let name = PluginName { name: "lin-kv".to_owned(), hash: None };
-    let subject = PluginSubject { name, plugin, successor: None, setup, optimizer: None };
+    let subject = PluginSubject { name, plugin, fakes: Vec::new(), successor: None, setup, optimizer: None };
     Trial::new(test, Arc::new(subject)).expect("the options suit it")
 }
 

@@ -41,6 +41,7 @@ mod large_states;
 mod learners;
 mod life_cycle;
 mod long_waits;
+mod malformed;
 mod mistakes;
 mod modules;
 mod name;

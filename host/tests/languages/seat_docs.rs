@@ -21,10 +21,15 @@ impl Drop for Session {
 }
 
 fn follow() {
-    let page = fs::read_to_string(root().join("guest-sdk/src/guide/seats.md")).unwrap();
+    let mut page = fs::read_to_string(root().join("guest-sdk/src/guide/seats.md")).unwrap();
+    let [port, others @ ..] =
+        [(); 5].map(|()| TcpListener::bind("127.0.0.1:0").unwrap()).map(|it| it.local_addr().unwrap().port());
+    for (own, shown) in others.iter().zip(8000..) {
+        page = page.replace(&format!(":{shown}"), &format!(":{own}"));
+    }
     let (place, mut output) = (tempfile::tempdir().unwrap(), String::new());
     let Session(terminal) = &mut Session(Terminal::open(place.path()).with_patience(PATIENCE));
-    let port = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
+
     terminal.export("NATS_URL", format!("127.0.0.1:{port}"));
     terminal.run(&format!("alias nats-server='nats-server --port {port}'"));
 
@@ -50,10 +55,22 @@ fn follow() {
         }
     }
 
+    let sales = fs::read_to_string(place.path().join("sales.log")).unwrap();
+    assert!(
+        sales.lines().rev().take(20).all(|line| line.contains("sell_ok")) && !sales.is_empty(),
+        "{sales}"
+    );
+    assert!(!fs::read_to_string(place.path().join("bank.log")).unwrap().contains("charged once"));
+
     let plugin = place.path().join("seats/plugin.js");
-    fs::write(&plugin, fs::read_to_string(&plugin).unwrap().replacen("await disk.sync();", "", 1)).unwrap();
-    let hunt = page.lines().find(|line| line.starts_with("host hunt")).unwrap();
-    terminal.run(hunt).assert_status(1).assert_shows(&["a seat is sold twice"]);
+    let (source, hunt) =
+        (fs::read_to_string(&plugin).unwrap(), page.lines().find(|it| it.starts_with("host hunt")));
+    for (deleted, found) in
+        [("await disk.sync();", "a seat is sold twice"), (", key: `seat/${seat}`", "a seat is charged once")]
+    {
+        fs::write(&plugin, source.replacen(deleted, "", 1)).unwrap();
+        terminal.run(hunt.unwrap()).assert_status(1).assert_shows(&[found]);
+    }
 }
 
 #[test]

@@ -34,6 +34,7 @@ mod renewal;
 mod replication;
 mod rollback;
 mod sandbox;
+mod service;
 mod services;
 mod startup;
 mod swap;

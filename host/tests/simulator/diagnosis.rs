@@ -233,6 +233,7 @@ fn exceeding_the_memory_limit_is_a_typed_cause() {
     let plugin = load::plugin(&path, &load::read(&path).unwrap(), 1).unwrap();
     let name = PluginName { name: "saboteur".to_owned(), hash: None };
     let subject = std::sync::Arc::new(PluginSubject {
+        fakes: Vec::new(),
         name,
         plugin,
         successor: None,

@@ -14,6 +14,7 @@ mod diagnosis;
 mod drop_in;
 mod durability;
 mod durable_writes;
+mod fakes;
 mod faults;
 mod foreign_text;
 mod front_ends;

@@ -41,6 +41,7 @@ fn sweep(workload: &'static str, successor: char, seeds: u64) -> (usize, usize) 
     let plugin = |letter| load::plugin("unstable".as_ref(), &unstable::version(letter), 3).unwrap();
     let name = PluginName { name: "unstable".to_owned(), hash: None };
     let subject = std::sync::Arc::new(PluginSubject {
+        fakes: Vec::new(),
         name,
         plugin: plugin('A'),
         successor: Some(plugin(successor)),

@@ -62,7 +62,8 @@ pub fn run_with(
 ) -> io::Result<End> {
     let mut stop = Stop::on_signals()?;
     let request_timeout = if mode.ages_requests { options.timeouts.request_timeout } else { Duration::ZERO };
-    let Some(mut node) = process::start(plugin, &options) else { return Ok(End::Trapped) };
+    let environment = Process::new(options.log, options.data.clone());
+    let Some(mut node) = process::start(plugin, &options, environment) else { return Ok(End::Trapped) };
     let reload = options.reload;
     let output = Output::new(node.environment(), request_timeout)?;
     let reporter = mode.reports_swaps.then(Reporter::default);

@@ -169,7 +169,10 @@ fn uses_services(trial: &Trial) -> bool {
 }
 
 pub(crate) fn has_service_calls(run: &Run) -> bool {
-    run.journal.names().iter().any(|name| services::NAMES.contains(&name.as_str()))
+    run.journal
+        .names()
+        .iter()
+        .any(|name| services::NAMES.contains(&name.as_str()) || run.fakes.contains(name))
 }
 
 fn short_test(trial: &Trial) -> Test {

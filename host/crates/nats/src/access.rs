@@ -5,7 +5,9 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
+use async_nats::connection::State;
 use async_nats::{AuthError, Client, ConnectErrorKind, ConnectOptions, Event, ServerAddr};
+use futures_util::StreamExt;
 use glomers_protocol::without_secrets;
 use percent_encoding::percent_decode_str;
 use tokio::sync::mpsc;
@@ -181,6 +183,20 @@ fn with_flag_names(error: &str) -> String {
         ("; tls_optional() leaves TLS to each server", "; omit the flag, or enable TLS on the server"),
     ];
     FLAGS.iter().fold(error.to_owned(), |text, (function, flag)| text.replace(function, flag))
+}
+
+/// Returns when the server has handled all that this client has sent, and the client has all that the server had
+/// sent until then, such as its account's `max_payload`. The client's own `flush` does not wait for the server.
+pub async fn round_trip(client: &Client) {
+    let inbox = client.new_inbox();
+    let echo = async {
+        let mut echoes = client.subscribe(inbox.clone()).await.ok()?;
+        client.publish(inbox, "".into()).await.ok()?;
+        echoes.next().await
+    };
+    if client.connection_state() == State::Connected {
+        let _ = tokio::time::timeout(CONNECT_TIMEOUT, echo).await;
+    }
 }
 
 /// Returns the name of the connected server. An unnamed server uses its long generated ID, which is

@@ -18,6 +18,10 @@ const PERSISTENT: Duration = Duration::from_secs(2);
 /// A send failure or a membership conflict is over when it has not recurred for this long.
 const RECOVERY: Duration = Duration::from_secs(6);
 
+/// A plugin keeps crashing if it was restarted this many times within [`RESTART_PERIOD`].
+const MAX_RESTARTS: usize = 3;
+const RESTART_PERIOD: Duration = Duration::from_secs(60);
+
 /// A shared handle to a node's [`Indicators`].
 #[derive(Clone, Default)]
 pub(super) struct Health(Arc<Mutex<Indicators>>);
@@ -54,6 +58,8 @@ pub(super) struct Indicators {
     pub request_types: RequestTypes,
     /// The node's calls to other nodes. Only an upgrade judges them.
     pub calls: RequestTypes,
+    /// The times of the latest restarts after a crash, newest first.
+    restarts: Vec<Instant>,
     send_failures: Option<SendFailures>,
     /// The nodes with a different `--nodes` or with this node's name: when each was last heard, and a
     /// description.
@@ -96,6 +102,12 @@ impl Indicators {
     pub fn record_swap(&mut self) {
         self.request_types.record_swap();
         self.outcomes.clear(Activity::Clients);
+        self.restarts.clear();
+    }
+
+    pub fn record_restart(&mut self, now: Instant) {
+        self.restarts.insert(0, now);
+        self.restarts.truncate(MAX_RESTARTS);
     }
 
     /// One sentence for each kind of request or service call that keeps failing.
@@ -103,6 +115,9 @@ impl Indicators {
         let mut failures = self.outcomes.lasting_failures(now);
         if !self.outcomes.keeps_failing(now, Activity::Clients) {
             failures.extend(self.request_types.lasting_failures(now));
+        }
+        if self.restarts.get(MAX_RESTARTS - 1).is_some_and(|at| now - *at < RESTART_PERIOD) {
+            failures.push("the plugin keeps crashing and losing its state; see the log".to_owned());
         }
         failures
     }

@@ -1,94 +1,107 @@
-//! A node's HTTP port: `/metrics` and `/healthz`. It runs beside the event loop and does not depend on it.
+//! The HTTP server of the ports of `--http` and `--listen`. It bounds the time and the memory that a connection can
+//! take.
 
 use std::convert::Infallible;
-use std::future::ready;
-use std::time::{Duration, Instant};
+use std::future::poll_fn;
+use std::pin::{Pin, pin};
+use std::time::Duration;
 
 use anyhow::Result;
-use async_nats::Client;
-use async_nats::connection::State;
+use futures_util::FutureExt;
+use hyper::body::{Body, Bytes, Incoming};
 use hyper::header::CONTENT_TYPE;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::{Request, Response, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+use tokio::time::{sleep, timeout};
 
-use super::health::Health;
-use super::metrics::Metrics;
+/// How long a client may take to send a request's head, to send its body, and to read a response.
+pub(super) const CLIENT_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// A connection that sends no request for this long is closed, which frees its file descriptor.
-const IDLE_TIMEOUT: Duration = Duration::from_secs(5);
+/// Further connections wait. This leaves file descriptors for the node under the usual limit of 1,024.
+const MAX_CONNECTIONS: usize = 768;
+
+/// The largest head of a request.
+const MAX_HEAD_BYTES: usize = 32 << 10;
 
 /// The pause after `accept` fails, for example because the process is out of file descriptors.
 const ACCEPT_BACKOFF: Duration = Duration::from_millis(50);
 
-const TEXT: &str = "text/plain";
-const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
-
-/// The shared state from which `/metrics` and `/healthz` are served.
-#[derive(Clone)]
-pub(super) struct Endpoint {
-    pub client: Client,
-    pub metrics: Metrics,
-    pub health: Health,
+pub(super) fn response(status: StatusCode, content_type: &'static str, body: String) -> Response<String> {
+    Response::builder()
+        .status(status)
+        .header(CONTENT_TYPE, content_type)
+        .body(body)
+        .expect("the header is valid")
 }
 
-impl Endpoint {
-    /// Serves requests in the background until the runtime ends.
-    pub fn listen(self, listener: &std::net::TcpListener) -> Result<()> {
-        listener.set_nonblocking(true)?;
-        let listener = TcpListener::from_std(listener.try_clone()?)?;
-        tokio::spawn(async move {
-            loop {
-                match listener.accept().await {
-                    Ok((stream, _)) => drop(tokio::spawn(self.clone().serve(stream))),
-                    Err(_) => tokio::time::sleep(ACCEPT_BACKOFF).await,
-                }
-            }
-        });
-        Ok(())
-    }
+/// The next piece of a body, or `None` at its end.
+pub(super) async fn next_chunk(body: &mut Incoming) -> hyper::Result<Option<Bytes>> {
+    let frame = poll_fn(|context| Pin::new(&mut *body).poll_frame(context)).await.transpose()?;
+    Ok(frame.map(|frame| frame.into_data().unwrap_or_default()))
+}
 
-    async fn serve(self, stream: TcpStream) {
-        let service =
-            service_fn(|request: Request<_>| ready(Ok::<_, Infallible>(self.respond(request.uri().path()))));
-        let mut http = http1::Builder::new();
-        http.timer(TokioTimer::new())
-            .header_read_timeout(IDLE_TIMEOUT)
-            .half_close(true)
-            .title_case_headers(true);
-        // A broken connection concerns only its client.
-        let _ = http.serve_connection(TokioIo::new(stream), service).await;
-    }
+/// Prepares a port for the current runtime.
+pub(super) fn register(listener: &std::net::TcpListener) -> Result<TcpListener> {
+    listener.set_nonblocking(true)?;
+    Ok(TcpListener::from_std(listener.try_clone()?)?)
+}
 
-    fn respond(&self, path: &str) -> Response<String> {
-        let (status, content_type, body) = match path {
-            "/metrics" => {
-                self.health.lock().replica(Instant::now()).inspect(|it| self.metrics.set_standing(it));
-                (StatusCode::OK, OPEN_METRICS, self.metrics.encode())
-            }
-            "/healthz" => match self.problems().as_slice() {
-                [] => (StatusCode::OK, TEXT, "ok\n".to_owned()),
-                problems => (StatusCode::SERVICE_UNAVAILABLE, TEXT, problems.join("\n") + "\n"),
+/// Serves requests until `stop` is ready, and then finishes those that have begun.
+pub(super) async fn serve<F: Future<Output = Response<String>> + Send + 'static>(
+    listener: TcpListener,
+    respond: impl Fn(Request<Incoming>) -> F + Clone + Send + Sync + 'static,
+    stop: impl Future,
+) {
+    let (mut connections, mut stop, (is_open, closing)) = (JoinSet::new(), pin!(stop), watch::channel(()));
+    loop {
+        tokio::select! {
+            _ = &mut stop => break,
+            Some(_) = connections.join_next() => {}
+            accepted = listener.accept(), if connections.len() < MAX_CONNECTIONS => match accepted {
+                Ok((stream, _)) => drop(connections.spawn(converse(stream, respond.clone(), closing.clone()))),
+                Err(_) => sleep(ACCEPT_BACKOFF).await,
             },
-            _ => (
-                StatusCode::NOT_FOUND,
-                TEXT,
-                "not found; the endpoints are /metrics and /healthz\n".to_owned(),
-            ),
-        };
-        Response::builder()
-            .status(status)
-            .header(CONTENT_TYPE, content_type)
-            .body(body)
-            .expect("the header is valid")
-    }
-
-    fn problems(&self) -> Vec<String> {
-        match self.client.connection_state() {
-            State::Connected => self.health.lock().problems(Instant::now()),
-            _ => vec!["not connected to a NATS server".to_owned()],
         }
+    }
+    drop((listener, is_open));
+    connections.join_all().await;
+}
+
+/// Serves one connection. Its failure concerns only its client.
+async fn converse<F: Future<Output = Response<String>>>(
+    stream: TcpStream,
+    respond: impl Fn(Request<Incoming>) -> F,
+    mut closing: watch::Receiver<()>,
+) {
+    let _ = stream.set_nodelay(true);
+    let (is_busy, mut activity) = watch::channel(false);
+    let service = service_fn(|request| {
+        is_busy.send_replace(true);
+        respond(request).map(|response| {
+            is_busy.send_replace(false);
+            Ok::<_, Infallible>(response)
+        })
+    });
+    let mut http = http1::Builder::new();
+    http.timer(TokioTimer::new()).header_read_timeout(CLIENT_TIMEOUT).max_buf_size(MAX_HEAD_BYTES);
+    let mut connection =
+        pin!(http.half_close(true).title_case_headers(true).serve_connection(TokioIo::new(stream), service));
+    // Hyper would wait forever for a client that does not read its response.
+    let mut stalled = pin!(async {
+        while timeout(2 * CLIENT_TIMEOUT, activity.changed()).await.is_ok() || *activity.borrow() {}
+    });
+    tokio::select! {
+        _ = &mut connection => return,
+        () = &mut stalled => return,
+        _ = closing.changed() => connection.as_mut().graceful_shutdown(),
+    }
+    tokio::select! {
+        _ = connection => {}
+        () = stalled => {}
     }
 }

@@ -5,10 +5,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
 use std::time::Instant;
 
-use async_nats::{Message, Subscriber};
+use async_nats::{Client, Message, Subscriber};
 use futures_util::StreamExt;
 use tokio::sync::{Notify, mpsc};
 
+use super::access::round_trip;
 use super::fragments::{IDLE_TIMEOUT, MAX_MESSAGE_BYTES, Reassembler};
 
 /// The maximum number of queued messages. Further messages are dropped and counted.
@@ -33,10 +34,10 @@ struct Counters {
 
 impl Inbox {
     /// Starts a task that moves messages from the subscription into the queue as they arrive.
-    pub fn of(subscriber: Subscriber) -> Inbox {
+    pub fn of(client: &Client, subscriber: Subscriber) -> Inbox {
         let (queue, messages) = mpsc::channel(MAX_WAITING);
         let counters = Arc::<Counters>::default();
-        tokio::spawn(fill(subscriber, queue, Arc::clone(&counters)));
+        tokio::spawn(fill(client.clone(), subscriber, queue, Arc::clone(&counters)));
         Inbox { messages, counters }
     }
 
@@ -45,7 +46,7 @@ impl Inbox {
         self.messages.recv().await.inspect(|message| self.release(message))
     }
 
-    /// Ends the subscription. [`Inbox::next`] still returns the messages that have arrived until then.
+    /// Ends the subscription. [`Inbox::next`] still returns all messages that the server has sent to it.
     pub fn close(&self) {
         self.counters.closing.notify_one();
     }
@@ -70,14 +71,23 @@ impl Inbox {
     }
 }
 
-async fn fill(mut subscriber: Subscriber, queue: mpsc::Sender<Message>, counters: Arc<Counters>) {
+async fn fill(
+    client: Client,
+    mut subscriber: Subscriber,
+    queue: mpsc::Sender<Message>,
+    counters: Arc<Counters>,
+) {
     let mut reassembler = Reassembler::default();
     let mut expiry = tokio::time::interval(IDLE_TIMEOUT);
     while !queue.is_closed() {
         let message = tokio::select! {
             message = subscriber.next() => message,
             () = counters.closing.notified() => {
-                let _ = subscriber.drain().await;
+                // The client's `drain` drops the messages that are on their way. A server takes this count, which it
+                // cannot parse, as no count, so it ends the subscription while the client keeps it.
+                let _ = subscriber.unsubscribe_after(u64::MAX).await;
+                round_trip(&client).await;
+                let _ = subscriber.unsubscribe().await;
                 continue;
             }
             _ = expiry.tick() => {

@@ -14,12 +14,14 @@ mod credentials;
 mod duplicates;
 mod executor;
 pub mod fragments;
+mod gateway;
 mod health;
 mod http;
 mod inbox;
 mod lateness;
 mod membership;
 mod metrics;
+mod monitor;
 pub mod names;
 mod outcomes;
 mod regressions;
@@ -41,7 +43,8 @@ use anyhow::Result;
 use glomers_runtime::guest;
 use glomers_stdio::process::{self, End};
 
-pub use self::access::{Access, Tls};
+pub use self::access::{Access, Tls, round_trip};
+pub use self::gateway::Listen;
 pub use self::status::Plugin;
 
 /// A node's identity and its cluster's membership. All names have been [checked](names::check).
@@ -61,6 +64,10 @@ pub struct Options {
     pub access: Access,
     /// The address on which to serve `/metrics` and `/healthz`, if any.
     pub http: Option<String>,
+    /// Where to take requests over HTTP, if anywhere.
+    pub listen: Option<Listen>,
+    /// The services outside the cluster that the plugin may call.
+    pub outside: Vec<services::Outside>,
     /// The plugin's path and version, for status replies and metrics.
     pub plugin: Plugin,
     /// The JetStream domain of the buckets, if it is not that of the connected server.
@@ -73,7 +80,7 @@ pub struct Options {
     pub replicated: Option<Vec<u8>>,
 }
 
-/// Runs a node until SIGTERM or SIGINT arrives, or its plugin traps.
+/// Runs a node until SIGTERM or SIGINT arrives, or its plugin cannot continue after a crash.
 pub fn serve(
     plugin: &guest::Plugin,
     member: Member,

@@ -21,7 +21,10 @@ use super::Member;
 use super::health::Health;
 use super::names::Names;
 
-/// How long a starting node listens for the other nodes' lists.
+/// How long a starting node waits for the first reply of a node, or of a server that knows none.
+const FIRST_REPLY_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// How long it then listens for the other nodes' lists.
 const JOIN_WINDOW: Duration = Duration::from_millis(200);
 
 const ANNOUNCEMENT_INTERVAL: Duration = Duration::from_secs(2);
@@ -62,9 +65,12 @@ impl Membership {
         this.announce().await;
         let inbox = client.new_inbox();
         let mut lists = stream::select(&mut announcements, client.subscribe(inbox.clone()).await?);
-        client.publish_with_reply(names.all_status(), inbox, "".into()).await?;
-        let deadline = (Instant::now() + JOIN_WINDOW).into();
-        while let Ok(Some(message)) = timeout_at(deadline, lists.next()).await {
+        client.publish_with_reply(names.all_status(), inbox.clone(), "".into()).await?;
+        let mut deadline = Instant::now() + FIRST_REPLY_TIMEOUT;
+        while let Ok(Some(message)) = timeout_at(deadline.into(), lists.next()).await {
+            if *message.subject == inbox {
+                deadline = deadline.min(Instant::now() + JOIN_WINDOW);
+            }
             if let Some(other) = this.conflict_in(&message) {
                 bail!("cannot join the cluster {}: {}", member.cluster, this.describe(&other));
             }

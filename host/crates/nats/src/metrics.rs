@@ -1,6 +1,6 @@
 //! A node's Prometheus metrics, which `/metrics` serves.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -18,6 +18,9 @@ use super::status::Errors;
 
 /// A plugin can invent any number of error codes. Beyond this many, new ones are counted as `other`.
 const MAX_CODES: usize = 64;
+
+/// Clients choose the types of their requests. Beyond this many, new ones are counted as `other`.
+const MAX_TYPES: usize = 64;
 
 /// A set of one Prometheus label, as its name and value.
 type Label = [(&'static str, &'static str); 1];
@@ -49,6 +52,12 @@ pub(super) struct Metrics {
     swaps: Family<Vec<(&'static str, String)>, Counter>,
     error_replies: Family<Vec<(&'static str, String)>, Counter>,
     service_errors: Family<Vec<(&'static str, String)>, Counter>,
+    crashes: Family<Label, Counter>,
+    requests: Family<Label, Counter>,
+    request_errors: Family<Vec<(&'static str, String)>, Counter>,
+    latency: Histograms,
+    /// The values of the label `type`. They are kept for as long as the process runs.
+    types: Arc<Mutex<BTreeSet<&'static str>>>,
     role: Family<Label, Gauge>,
     lag: Family<Label, Gauge<f64, AtomicU64>>,
     /// A copy of the error counts for status replies, because a `Family` cannot be iterated.
@@ -93,6 +102,17 @@ impl Metrics {
             "Service calls that ended in an error, by code",
             service_errors.clone(),
         );
+        let (crashes, requests, request_errors) = (family(), family(), Family::default());
+        let latency = Histograms::new_with_constructor(|| Histogram::new(exponential_buckets(1e-4, 2.0, 17)));
+        registry.register("crashes", "Crashes of the plugin, by recovery", crashes.clone());
+        registry.register("requests", "Client requests that have ended, by type", requests.clone());
+        registry.register("request_errors", "Those with an error, by type and code", request_errors.clone());
+        registry.register_with_unit(
+            "request",
+            "Time from a request to its reply",
+            Unit::Seconds,
+            latency.clone(),
+        );
         let (role, lag) = (Family::default(), Family::default());
         registry.register("replica", "The role of this process of a replicated node", role.clone());
         registry.register_with_unit(
@@ -115,6 +135,11 @@ impl Metrics {
             swaps,
             error_replies,
             service_errors,
+            crashes,
+            requests,
+            request_errors,
+            latency,
+            types: Arc::default(),
             role,
             lag,
             errors,
@@ -164,6 +189,33 @@ impl Metrics {
 
     pub fn served(&self, service: &'static str, took: Duration) {
         self.service.get_or_create(&[("service", service)]).observe(took.as_secs_f64());
+    }
+
+    /// Counts crashes that were `undone`, or after which the plugin was `restarted`.
+    pub fn crashed(&self, recovery: &'static str, count: u64) {
+        self.crashes.get_or_create(&[("recovery", recovery)]).inc_by(count);
+    }
+
+    /// Counts a client's request. Call it after [`Metrics::error_reply`].
+    pub fn request_ended(&self, kind: &str, took: Duration, error: Option<ErrorCode>) {
+        let mut types = self.types.lock().unwrap_or_else(PoisonError::into_inner);
+        // A type that the plugin does not know must not take a label, and the encoder escapes nothing.
+        let is_valid =
+            || !kind.is_empty() && !kind.contains(|it: char| it.is_control() || "\"\\".contains(it));
+        if types.len() < MAX_TYPES
+            && !types.contains(kind)
+            && error != Some(ErrorCode::NOT_SUPPORTED)
+            && is_valid()
+        {
+            types.insert(kind.to_owned().leak());
+        }
+        let kind = types.get(kind).copied().unwrap_or("other");
+        self.requests.get_or_create(&[("type", kind)]).inc();
+        self.latency.get_or_create(&[("type", kind)]).observe(took.as_secs_f64());
+        if let Some(code) = error.map(|code| code.0.to_string()) {
+            let code = if self.errors().replies.contains_key(&code) { code } else { "other".to_owned() };
+            self.request_errors.get_or_create(&vec![("type", kind.to_owned()), ("code", code)]).inc();
+        }
     }
 
     pub fn error_reply(&self, code: ErrorCode) {

@@ -36,6 +36,8 @@ pub(super) struct RequestTypes {
     types: BTreeMap<String, History>,
     /// The open requests that arrived after the last swap, by the hash of their client and `msg_id`.
     open: HashMap<u64, Request>,
+    /// Those that arrived before it. Only the metrics count them.
+    earlier: HashMap<u64, Request>,
 }
 
 struct Request {
@@ -62,8 +64,8 @@ fn hash(value: impl Hash) -> u64 {
 }
 
 impl RequestTypes {
-    /// Records a request, if it has a `msg_id`.
-    pub fn open(&mut self, now: Instant, client: &str, body: &str) {
+    /// Records a request, if it has a `msg_id`. Returns a hash of its type and its shape.
+    pub fn open(&mut self, now: Instant, client: &str, body: &str) -> u64 {
         let (mut request, mut msg_id) =
             (Request { name: String::new(), shape: 0, began: now, counted: None }, None);
         let scanned = json::scan_object(body, |member| {
@@ -79,9 +81,17 @@ impl RequestTypes {
                 request.shape = request.shape.wrapping_add(hash((key, kind)));
             }
         });
+        let shape = hash((&request.name, request.shape));
         if let (Ok(_), Some(msg_id)) = (scanned, msg_id) {
             self.begin((client, msg_id), request);
         }
+        shape
+    }
+
+    /// The type of an open request, and the time of its arrival.
+    pub fn find(&self, request: (&str, &str)) -> Option<(&str, Instant)> {
+        let id = hash(request);
+        self.open.get(&id).or_else(|| self.earlier.get(&id)).map(|request| (&*request.name, request.began))
     }
 
     /// Records a message to another node, if it is a call. Its outcome counts even if its type has never worked.
@@ -166,7 +176,7 @@ impl RequestTypes {
 
     /// Forgets the open requests and the failures, which are those of the previous instance.
     pub fn record_swap(&mut self) {
-        self.open.clear();
+        self.earlier = std::mem::take(&mut self.open);
         self.types.values_mut().for_each(|history| history.failures = None);
     }
 

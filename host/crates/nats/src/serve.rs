@@ -1,6 +1,7 @@
 //! The event loop of the NATS driver. It delivers messages, service replies and timers to one node.
 
 mod clients;
+mod crashes;
 mod formats;
 mod replication;
 mod reporting;
@@ -20,19 +21,20 @@ use glomers_protocol::{Envelope, ErrorCode, is_client, json};
 use glomers_runtime::guest::Level;
 use glomers_runtime::node::{Environment, Node, declared_problem, withdraw_rehearsal};
 use glomers_stdio::process::{
-    End, Fatal, Process, Reload, fallback, file_disk, finish_syncs, fire, report_fatal, version_ready,
+    self, End, Fatal, Process, fallback, file_disk, finish_syncs, fire, report_fatal, version_ready,
 };
 use tokio::io::Interest;
 use tokio::net::UnixStream;
 use tokio::sync::mpsc;
-use tokio::time::{sleep_until, timeout, timeout_at};
+use tokio::time::{sleep_until, timeout};
 
+use self::crashes::Crashes;
 use self::formats::{Formats, Verdict};
 use self::replication::Active;
 pub(super) use self::start::Host;
 use self::upgrades::OpenUpgrade;
 use super::Member;
-use super::access::{Events, server_name};
+use super::access::{Events, round_trip, server_name};
 use super::executor::in_next_turn;
 use super::health::Health;
 use super::inbox::Inbox;
@@ -72,7 +74,8 @@ struct Server<'a> {
     formats: Formats,
     metrics: Metrics,
     health: Health,
-    reload: &'a Reload,
+    process: &'a process::Options,
+    crashes: Crashes,
     plugin: Plugin,
     /// For a bundled plugin, the hash of the version that each start unpacks to the plugin's file.
     bundled: Option<blake3::Hash>,
@@ -123,13 +126,13 @@ enum Woken {
 impl Server<'_> {
     /// Returns `None` if the process was deposed.
     async fn run(&mut self, stopped: &UnixStream, format_requests: Subscriber) -> Result<Option<End>> {
-        let version = async_socket(version_ready(self.reload))?;
+        let version = async_socket(version_ready(&self.process.reload))?;
         let mut disk = None;
         let mut ends_at = None;
         let file = self.plugin.version.clone();
         let mut handled = match self.active {
             Some(_) => Ok(()),
-            None => fallback::restore(&mut self.node, self.reload, &self.member.node),
+            None => fallback::restore(&mut self.node, &self.process.reload, &self.member.node),
         };
         if handled.is_ok() {
             if let Err(refusal) = self.admit_start(format_requests).await {
@@ -158,6 +161,12 @@ impl Server<'_> {
             }
             if let Err(fatal) = handled {
                 report_fatal(&mut self.node, &self.member.node, &fatal);
+                if ends_at.is_none()
+                    && let Some(started) = self.restart().await
+                {
+                    handled = started;
+                    continue;
+                }
                 self.leave().await;
                 return Ok(Some(End::Trapped));
             }
@@ -191,8 +200,7 @@ impl Server<'_> {
     /// Stops listening, refuses the requests that have arrived until then, and finishes.
     async fn leave(&mut self) {
         self.inputs.messages.close();
-        let deadline = (Instant::now() + FLUSH_TIMEOUT).into();
-        while let Ok(Some(message)) = timeout_at(deadline, self.inputs.messages.next()).await {
+        while let Ok(Some(message)) = timeout(DRAIN_TIMEOUT, self.inputs.messages.next()).await {
             if self.names.sender(message.reply.as_deref()).is_some_and(|src| is_client(&src)) {
                 // A refusal does not reach the plugin, so it cannot fail.
                 let _ = self.receive(&message, true).await;
@@ -204,10 +212,10 @@ impl Server<'_> {
 
     /// Replies to the requests that are still open, and waits until the last messages have left.
     async fn finish(&mut self) {
-        fallback::record_before_exit(&mut self.node, self.reload);
+        fallback::record_before_exit(&mut self.node, &self.process.reload);
         self.expire_requests(u64::MAX, "the node stopped before its plugin replied").await;
         self.resign().await;
-        let _ = timeout(FLUSH_TIMEOUT, self.client.flush()).await;
+        round_trip(&self.client).await;
     }
 
     fn check_disk(&mut self) {
@@ -268,7 +276,7 @@ impl Server<'_> {
         ends_at: Option<Instant>,
     ) -> Woken {
         let now_ns = self.node.environment().now_ns();
-        let alarm_ns = fallback::next_alarm_ns(&mut self.node, self.reload);
+        let alarm_ns = fallback::next_alarm_ns(&mut self.node, &self.process.reload);
         let has_room = !self.is_congested();
         let alarm_ns =
             alarm_ns.filter(|_| has_room).into_iter().chain(self.requests.next_deadline_ns()).min();
@@ -345,8 +353,9 @@ impl Server<'_> {
         if !self.is_congested() {
             fire(&mut self.node)?;
         }
-        fallback::record(&mut self.node, self.reload);
+        fallback::record(&mut self.node, &self.process.reload);
         self.report_swaps().await;
+        self.count_crashes();
         Ok(())
     }
 
@@ -357,7 +366,10 @@ impl Server<'_> {
             self.lost(wire::NO_SUBSCRIBER, "a message to a node or client that is not listening", 1);
             return Ok(());
         }
-        let Some(src) = self.names.sender(message.reply.as_deref()) else { return Ok(()) };
+        let src = self.names.sender(message.reply.as_deref());
+        let Some(src) = src.filter(|src| !self.node.environment().is_outside_service(src)) else {
+            return Ok(());
+        };
         let body = std::str::from_utf8(&message.payload).unwrap_or_default();
         let is_client = is_client(&src);
         if is_client {
@@ -417,8 +429,12 @@ impl Server<'_> {
             self.requests.open(now_ns, src, message.body);
         }
         if is_client(src) && message.fields.in_reply_to.is_none() {
-            self.health.lock().request_types.open(Instant::now(), src, message.body);
+            let shape = self.health.lock().request_types.open(Instant::now(), src, message.body);
+            if self.fails_trial(now_ns, message, shape) {
+                return Ok(());
+            }
         }
+        self.crashes.has_input |= message.fields.in_reply_to.is_none();
         if message.fields.in_reply_to.is_some() && self.member.nodes.iter().any(|node| node == src) {
             let call = (&**src, json::field(message.body, "in_reply_to").unwrap_or_default());
             self.health.lock().calls.close(Instant::now(), call, ErrorReply::parse(message.body).as_ref());

@@ -21,7 +21,8 @@ use super::replica::{Role, Standing};
 /// How long to wait for the nodes' status replies.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Once all known members have replied, how long to wait for unlisted nodes and duplicate processes.
+/// Once all known members have replied, how long to wait for unlisted nodes and duplicate processes, in addition
+/// to the time that those replies took.
 const STRAGGLER_WAIT: Duration = Duration::from_millis(200);
 
 /// The body of a status request that also asks for the [`PluginFile`] and the counters' history.
@@ -281,10 +282,11 @@ async fn collect(
     let mut answers = client.subscribe(inbox.clone()).await?;
     client.publish_with_reply(subject, inbox, request.into()).await?;
     let mut found = Vec::<Report>::new();
-    let until = tokio::time::Instant::now() + REPLY_TIMEOUT;
+    let began = tokio::time::Instant::now();
+    let until = began + REPLY_TIMEOUT;
     loop {
         let is_complete = !found.is_empty() && is_enough(&found);
-        let until = if is_complete { until.min(tokio::time::Instant::now() + STRAGGLER_WAIT) } else { until };
+        let until = if is_complete { until.min(began + 2 * began.elapsed() + STRAGGLER_WAIT) } else { until };
         let Ok(Some(answer)) = tokio::time::timeout_at(until, answers.next()).await else { return Ok(found) };
         if let Ok(report) = Report::parse(&answer.payload) {
             found.insert(found.partition_point(|other| other.status.node <= report.status.node), report);

@@ -18,10 +18,8 @@ use super::credentials::Source;
 /// Trusts the system's roots and those in `authorities`. `identity` is the client's certificate and key.
 /// Fails unless the files are usable now.
 pub(super) fn config(authorities: &Path, identity: Option<&(PathBuf, PathBuf)>) -> Result<ClientConfig> {
-    let mut system_roots = RootCertStore::empty();
-    system_roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
     let files = Arc::new(Files {
-        system_roots,
+        system_roots: system_roots(),
         authorities: Source::new(authorities),
         identity: identity.map(|(chain, key)| (Source::new(chain), Source::new(key))),
     });
@@ -36,6 +34,19 @@ pub(super) fn config(authorities: &Path, identity: Option<&(PathBuf, PathBuf)>) 
     // A resumed session would keep the previous certificates.
     config.resumption = Resumption::disabled();
     Ok(config)
+}
+
+/// The configuration for calls over HTTPS.
+pub(super) fn with_system_roots() -> Result<ClientConfig> {
+    let builder =
+        ClientConfig::builder_with_provider(provider().into()).with_safe_default_protocol_versions()?;
+    Ok(builder.with_root_certificates(system_roots()).with_no_client_auth())
+}
+
+fn system_roots() -> RootCertStore {
+    let mut roots = RootCertStore::empty();
+    roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
+    roots
 }
 
 #[allow(deprecated, reason = "the NATS client is built with ring, so no other provider is available")]

@@ -107,7 +107,7 @@ pub fn write_serialized(folder: &Path, nodes: &[String], run: &Run, results: &st
         write_file(folder, TURNS, |out| run.turns.iter().try_for_each(|turn| write_line(out, turn)))?;
     }
     fs::create_dir(folder.join(LOGS))?;
-    for (node, log) in nodes.iter().zip(&run.logs) {
+    for (node, log) in nodes.iter().chain(&run.fakes).zip(&run.logs) {
         write_file(folder, &log_name(node), |out| write!(out, "{log}"))?;
     }
     Ok(())

@@ -46,6 +46,21 @@ pub fn check_nodes(names: &[String]) -> Result<(), String> {
     names.iter().enumerate().find_map(fault).map_or(Ok(()), Err)
 }
 
+/// Like [`check_nodes`], for the names of `--service`.
+pub fn check_outside(names: &[String], nodes: &[String]) -> Result<(), String> {
+    let fault = |(at, name): (usize, &String)| {
+        let is_taken =
+            NAMES.contains(&&**name) || nodes.iter().chain(&names[..at]).any(|other| other == name);
+        let reason = if is_client(name) {
+            "names that start with c are reserved for clients"
+        } else {
+            "a node or another service has this name"
+        };
+        (is_taken || is_client(name)).then(|| format!("--service {name}: {reason}; choose another one"))
+    };
+    names.iter().enumerate().find_map(fault).map_or(Ok(()), Err)
+}
+
 /// How many replicas `lww-kv` has in Maelstrom (spec §8.4).
 pub const LWW_REPLICAS: NonZeroUsize = NonZeroUsize::new(2).unwrap();
 
@@ -154,10 +169,10 @@ fn object<'a>(entries: impl IntoIterator<Item = (&'a Value, &'a Value)>) -> Stri
     format!("{{{}}}", members.join(","))
 }
 
-/// Adds `in_reply_to` to a reply, which must be a JSON object with at least one member.
+/// Adds `in_reply_to` to a reply, which must be a JSON object without space around its members.
 pub fn in_reply_to(msg_id: Option<&MsgId>, mut reply: String) -> String {
     reply.pop();
-    reply.push_str(r#","in_reply_to":"#);
+    reply.push_str(if reply == "{" { r#""in_reply_to":"# } else { r#","in_reply_to":"# });
     match msg_id {
         None => reply.push_str("null"),
         Some(MsgId::Int(number)) => reply.push_str(itoa::Buffer::new().format(*number)),

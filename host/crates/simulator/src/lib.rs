@@ -237,8 +237,10 @@ pub struct Run {
     pub turns: Vec<Turn>,
     /// The behaviours that the run covered. Empty unless the test measures coverage.
     pub coverage: Coverage,
-    /// The log of each node.
+    /// The log of each node, and then that of each fake.
     pub logs: Vec<Log>,
+    /// The services that plugins played.
+    pub fakes: Vec<String>,
     /// When the load began, on the run's clock; the history counts from here.
     pub load_began_ns: u64,
     /// When the load stopped starting operations and faults, in nanoseconds since it began.

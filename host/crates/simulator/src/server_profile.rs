@@ -79,7 +79,13 @@ pub fn measure_refusals(test: &Test, run: impl FnOnce(&Test) -> Option<Run>) {
 /// The test that measures the refusals. It must not depend on which of a hunt's runs comes first.
 fn without_faults(test: &Test) -> Test {
     let nodes = test.options.nodes.clone();
-    let usual = Options { concurrency: 2 * nodes.len(), nodes, latency_ms: 0, flags: Flags::default() };
+    let usual = Options {
+        concurrency: 2 * nodes.len(),
+        nodes,
+        fakes: test.options.fakes.clone(),
+        latency_ms: 0,
+        flags: Flags::default(),
+    };
     let options = if test.workload.descriptor().is_some() { usual } else { test.options.clone() };
     let mut plain = Test::plain(test.workload.clone(), options);
     (plain.max_events, plain.given_up) = (MAX_EVENTS, test.given_up.clone());

@@ -4,6 +4,7 @@
 mod reset;
 mod wall_clock;
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use glomers_programs::Time;
@@ -68,6 +69,7 @@ pub struct Simulated {
     said: Vec<Said>,
     /// The bodies of `declare` messages that the run has not taken yet.
     declarations: Vec<String>,
+    fakes: Arc<[String]>,
 }
 
 impl Environment for Simulated {
@@ -110,6 +112,10 @@ impl Environment for Simulated {
         self.said.push(assertion.into());
     }
 
+    fn is_outside_service(&mut self, name: &str) -> bool {
+        self.fakes.iter().any(|fake| fake == name)
+    }
+
     fn declare(&mut self, body: &str) {
         self.declarations.push(body.to_owned());
     }
@@ -145,6 +151,8 @@ pub struct SimulatedCluster<'p> {
     /// The plugin that an upgrade installs.
     upgrade: Option<&'p Plugin>,
     builds: Builds,
+    /// The names of the services that the last slots play.
+    fakes: Arc<[String]>,
     setup: Setup,
     /// The wall clock that the nodes share.
     wall_clock: WallClock,
@@ -243,6 +251,7 @@ impl<'p> SimulatedCluster<'p> {
             initial: Vec::new(),
             upgrade: None,
             builds: Builds::default(),
+            fakes: Arc::default(),
             setup,
             wall_clock: WallClock::default(),
             isolates_inspection: false,
@@ -275,6 +284,15 @@ impl<'p> SimulatedCluster<'p> {
             upgrade: versions.upgrade.as_ref().map(|version| &version.plugin),
             ..self
         }
+    }
+
+    /// Adds a slot for each service that a plugin plays. Call it after [`SimulatedCluster::with_versions`].
+    pub fn with_fakes(mut self, names: &[String], plugins: &'p [Plugin]) -> Self {
+        self.initial.extend(plugins.iter().map(Some));
+        self.nodes.extend(
+            plugins.iter().map(|_| Slot { disk: SimulatedDisk::new(self.setup.disk), ..Slot::default() }),
+        );
+        SimulatedCluster { fakes: names.into(), ..self }
     }
 
     /// The plugin that a node runs unless it has been swapped.
@@ -382,6 +400,7 @@ impl Cluster for SimulatedCluster<'_> {
             disk: std::mem::take(&mut slot.disk),
             said: Vec::new(),
             declarations: Vec::new(),
+            fakes: Arc::clone(&self.fakes),
         };
         let mut timeouts = self.setup.timeouts;
         if slot.starts > 0 {

@@ -111,13 +111,15 @@ fn is_temporary(directory: &Path) -> bool {
 }
 
 impl Process {
-    /// Returns `None` for the first process, and for one of another user.
+    /// Returns `None` for a process of another user. The first process counts only if it is a test, as in a container.
     fn read(id: u32) -> Option<Process> {
-        match id {
-            0 | 1 => None,
+        let process = match id {
+            0 => None,
             _ if Path::new("/proc/self/cwd").exists() => Process::from_proc(id),
+            1 => None,
             _ => Process::from_tools(id),
-        }
+        };
+        process.filter(|process| id != 1 || process.tested().is_some())
     }
 
     fn from_proc(id: u32) -> Option<Process> {

@@ -91,6 +91,7 @@ fn a_stream_that_another_machine_has_created_again_is_refused() {
     with_nats(|program| {
         let site = Site::with_one_server(program);
         drop(site.start(0, "serving"));
+        assert_fails(&mut site.plain(2), "this node is replicated");
         site.stream("DELETE", json!({}));
         drop(site.start(1, "serving"));
         assert_fails(&mut site.replicated(0), "was replaced");
@@ -122,7 +123,7 @@ fn a_full_stream_stops_the_replies_in_bounded_memory_and_loses_nothing() {
             "name": STREAM, "subjects": ["glomers.host.disk.n1.*"], "allow_direct": true, "discard": "new", "max_bytes": 2 << 20,
         });
         assert_eq!(site.stream("CREATE", config)["error"], Value::Null);
-        let process = site.start(0, "serving");
+        let (mut process, mut standby) = (site.start(0, "serving"), site.start(1, "standing by"));
         // A stream with a limit is trimmed early enough.
         for byte in 0..50 {
             assert_eq!(
@@ -143,9 +144,11 @@ fn a_full_stream_stops_the_replies_in_bounded_memory_and_loses_nothing() {
             run(&mut site.servers.host(&["cluster", "status"])).1.contains("maximum bytes exceeded")
         });
         assert!(process.peak_memory() < before + (100 << 20));
+        process.expect_logged("it is full; raise");
+        standby.expect_logged("it is full; raise");
+        assert!(!standby.logged().contains("active with"));
         drop(process);
         site.configure("max_bytes", json!(-1));
-        let _process = site.start(1, "serving");
         let audit = site.insist(json!({"type": "audit"}));
         assert_eq!((&audit["sales"], &audit["fills"]), (&json!([1]), &json!([49])));
     });

@@ -36,6 +36,15 @@ pub trait Environment: 'static {
     fn format_of(&mut self, _version: [u8; 32]) -> Option<DiskFormat> {
         None
     }
+    /// Whether the operator has given this name to a service outside the cluster. A call to it counts as a write.
+    fn is_outside_service(&mut self, _name: &str) -> bool {
+        false
+    }
+    /// Whether a crash should fail only its request. The node then records its first events, to undo a crash. It
+    /// still ends if it cannot.
+    fn contains_crashes(&mut self) -> bool {
+        false
+    }
     /// Receives an assertion that the guest declared or checked. The default only logs a failed assertion as
     /// an error.
     fn assert(&mut self, node: &str, assertion: &Assertion<'_>) {

@@ -48,6 +48,7 @@ pub use self::runner::subprocess::{BackgroundTask, Child, CopyError, Subprocess,
 use self::swap::Swap;
 pub use self::swap::disk::watched::FailedRestart;
 use self::swap::disk::watched::Watched;
+use self::swap::recovery::{contained, probation};
 use self::swap::state::Input;
 pub use self::swap::{Handover, Otherwise, SwapEvent, SwapOptions, Swapped};
 pub use self::swap_api::{
@@ -333,6 +334,9 @@ impl<E: Environment> Node<E> {
         if let Some(tape) = &mut self.runner.guest.host().tape {
             tape.commit();
         }
+        if self.runner.contains_crashes {
+            probation::update_guest_flag(&self.swap, &mut self.runner);
+        }
         let sent = self.core().outbox.split_off(before);
         let wait_ns = core::nanos(self.cluster_wait);
         let wait = Phase::AwaitingCluster(Box::new(ClusterWait::new(now_ns, wait_ns)));
@@ -479,6 +483,29 @@ pub fn timed_out_calls<E: Environment>(node: &mut Node<E>) -> &[u64] {
 /// Whether the node has ended at `init` because its plugin does not read the format of its disk.
 pub fn is_start_refused<E: Environment>(node: &Node<E>) -> bool {
     node.is_start_refused
+}
+
+/// Tries a request in a copy of the guest, which has no effects. If that crashes, the request gets error 13.
+/// Returns `None` during a swap or a probation, when a crash must start a rollback.
+pub fn fails_in_copy<E: Environment>(
+    node: &mut Node<E>,
+    now_ns: u64,
+    request: &Envelope<'_>,
+) -> Option<bool> {
+    node.set_now(now_ns);
+    let is_ordinary = matches!(node.phase, Phase::Running) && node.swap.is_calm() && !node.is_on_probation();
+    (is_ordinary && !request.fields.is("init"))
+        .then(|| contained::fails_in_copy(&mut node.runner, now_ns, request))
+}
+
+/// The number of crashes that have failed only their requests; see [`Environment::contains_crashes`].
+pub fn undone_crashes<E: Environment>(node: &Node<E>) -> u64 {
+    node.runner.undone_crashes
+}
+
+/// The version that the node runs, or ran when it ended.
+pub fn running_plugin<E: Environment>(node: &Node<E>) -> Plugin {
+    node.runner.plugin.clone()
 }
 
 /// The number of successful replies that a node has dropped because their requests had timed out.

@@ -111,6 +111,8 @@ pub(super) enum Kind {
     Query,
     /// Opens a call that may change something.
     Call,
+    /// Opens a call to a service outside the cluster.
+    OutsideCall,
     /// Opens a call that sets a key of a service unconditionally.
     ServiceWrite,
     Reply,
@@ -137,7 +139,9 @@ impl Import {
     pub fn wakeup(&self) -> Option<Wakeup> {
         match (self.kind, &self.result) {
             (Kind::SetTimer, Value::Number(timer)) => Some(Wakeup::Timer(*timer)),
-            (Kind::Query | Kind::Call | Kind::ServiceWrite, Value::Number(call)) => Some(Wakeup::Call(*call)),
+            (Kind::Query | Kind::Call | Kind::OutsideCall | Kind::ServiceWrite, Value::Number(call)) => {
+                Some(Wakeup::Call(*call))
+            }
             _ => None,
         }
     }
@@ -374,7 +378,9 @@ impl<E: Environment> Host for Recorder<E> {
     }
 
     fn call(&mut self, dest: &str, body: &str, timeout_ms: u32) -> Result<u64> {
-        self.open_call(Kind::Call, ("call", dest, body), timeout_ms, |core| core.call(dest, body, timeout_ms))
+        let kind =
+            if self.core.environment.is_outside_service(dest) { Kind::OutsideCall } else { Kind::Call };
+        self.open_call(kind, ("call", dest, body), timeout_ms, |core| core.call(dest, body, timeout_ms))
     }
 
     fn set_timer(&mut self, after_ms: u32) -> Result<u64> {

@@ -113,7 +113,7 @@ impl<E: Environment> Node<E> {
         if self.core().gate.defers_own_timers && self.runner.guest.defer_timers().is_ok() {
             self.record(Event::DeferTimers);
         }
-        if self.runner.is_recording() || self.swap.recovery.is_some() {
+        if self.runner.is_recording() || self.swap.recovery.is_some() || self.runner.contains_crashes {
             return self.deliver_recorded(event);
         }
         let mark = self.core().begin_event();
@@ -128,11 +128,13 @@ impl<E: Environment> Node<E> {
         if swap.recovery.iter_mut().flat_map(|it| &mut it.tasks).any(|task| task.keep_outcome(&event)) {
             return;
         }
-        let began_ns = swap.probation.is_some().then(|| runner.core().environment.now_ns());
+        let may_survive = swap.probation.is_some() || runner.contains_crashes;
+        let began_ns = (may_survive && runner.is_recording()).then(|| runner.core().environment.now_ns());
         let mark = runner.core().begin_event();
-        let delivered = match began_ns {
-            Some(_) => runner.call_staged(|guest| event.deliver(guest)),
-            None => event.deliver(&mut runner.guest),
+        let delivered = if may_survive {
+            runner.call_staged(|guest| event.deliver(guest))
+        } else {
+            event.deliver(&mut runner.guest)
         };
         if let Err(trap) = delivered {
             return self.note_trap(mark, trap, event);
@@ -141,8 +143,10 @@ impl<E: Environment> Node<E> {
         probation::review(swap, runner, true);
         if let (Some(began_ns), Some(recording)) = (began_ns, &mut runner.recording) {
             recording.work_ns += runner.guest.host().core.environment.now_ns().saturating_sub(began_ns);
-            // After a crash, the recording is about to end or restart, so a standby would be wasted.
-            if swap.recovery.is_none() {
+            if swap.probation.is_none() {
+                runner.release_recording();
+            } else if swap.recovery.is_none() {
+                // After a crash, the recording is about to end or restart, so a standby would be wasted.
                 runner.advance_standby();
             }
         }

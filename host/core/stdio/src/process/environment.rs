@@ -12,8 +12,8 @@ use glomers_runtime::node::disk::{Disk, DiskLimits, Memory};
 use glomers_runtime::node::{DiskFormat, Environment, log_prefix};
 use serde_json::json;
 
-use super::copy;
 use super::disk::{FileDisk, TrackedDisk, has_disk};
+use super::{Options, copy};
 
 /// An environment that uses the operating system's clocks and random numbers, keeps the disk in a directory,
 /// and logs to standard error.
@@ -22,7 +22,8 @@ pub struct Process {
     log: Log,
     data: Data,
     disk: Option<NodeDisk>,
-    allows_memory_disk: bool,
+    /// Set for a node of a real service: the names of its outside services.
+    outside_services: Option<Vec<String>>,
     /// What the driver knows of the services' formats. It stays empty if the driver has no services.
     pub formats: Formats,
 }
@@ -72,21 +73,25 @@ enum NodeDisk {
 }
 
 impl Process {
-    pub(super) fn new(log: Log, data: Data) -> Process {
+    pub(crate) fn new(log: Log, data: Data) -> Process {
         Process {
             started: Instant::now(),
             log,
             data,
             disk: None,
-            allows_memory_disk: true,
+            outside_services: None,
             formats: Formats::default(),
         }
     }
 
-    /// Makes the plugin's first use of the disk fail, unless there is a data directory. Its imports cannot
-    /// decide that, because most SDKs always import the interface.
-    pub fn forbid_memory_disk(&mut self) {
-        self.allows_memory_disk = false;
+    /// The environment of a real service, which [contains crashes](Environment::contains_crashes). Without a data
+    /// directory, the plugin's use of the disk fails. Its imports cannot decide that earlier, because most SDKs always
+    /// import the interface.
+    pub fn of_service(options: &Options, outside_services: Vec<String>) -> Process {
+        Process {
+            outside_services: Some(outside_services),
+            ..Process::new(options.log, options.data.clone())
+        }
     }
 
     /// Gives the node this disk instead of a file. Call it before `init`.
@@ -150,6 +155,14 @@ impl Environment for Process {
         self.disk.is_some() || self.data.directory.as_ref().is_some_and(|it| has_disk(it, node))
     }
 
+    fn is_outside_service(&mut self, name: &str) -> bool {
+        self.outside_services.iter().flatten().any(|service| service == name)
+    }
+
+    fn contains_crashes(&mut self) -> bool {
+        self.outside_services.is_some()
+    }
+
     fn service_formats(&mut self) -> BTreeSet<u32> {
         self.formats.in_services.clone()
     }
@@ -162,7 +175,7 @@ impl Environment for Process {
         if self.disk.is_none() {
             let Data { directory, limits } = &self.data;
             self.disk = Some(match directory {
-                None if !self.allows_memory_disk => {
+                None if self.outside_services.is_some() => {
                     return Err("its plugin uses one, so start it with --data DIR".to_owned());
                 }
                 // Opening the file would lock the node out. If it exists, the node must make this check itself.

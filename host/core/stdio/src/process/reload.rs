@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::SeqCst;
 use std::sync::mpsc::{Receiver, Sender, channel};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, LazyLock, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 use std::{fs, thread};
 
@@ -16,6 +16,7 @@ use anyhow::{Context, Result};
 use glomers_runtime::guest::{Level, Origin, Plugin};
 use glomers_runtime::node::{Otherwise, SwapOptions};
 use signal_hook::consts::{SIGHUP, SIGUSR2};
+use signal_hook::flag;
 use signal_hook::iterator::Signals;
 
 use super::environment::Log;
@@ -33,6 +34,16 @@ const MAX_SETTLE: Duration = Duration::from_secs(1);
 /// How often the node's thread is interrupted until it takes a new version. One signal is not enough, because
 /// it can arrive just before the thread blocks.
 const WAKE_INTERVAL: Duration = Duration::from_millis(10);
+
+/// Whether a signal has asked for a reload since [`hold_reload_signals`].
+static HAS_EARLY_SIGNAL: LazyLock<Arc<AtomicBool>> = LazyLock::new(Arc::default);
+
+/// Keeps SIGHUP and SIGUSR2 from ending a node that has no [`Reload`] yet.
+pub fn hold_reload_signals() -> io::Result<()> {
+    [SIGHUP, SIGUSR2]
+        .into_iter()
+        .try_for_each(|signal| flag::register(signal, HAS_EARLY_SIGNAL.clone()).map(drop))
+}
 
 /// Compiles the contents of a plugin's file.
 pub type Load = Box<dyn Fn(&[u8]) -> Result<Plugin> + Send>;
@@ -101,6 +112,10 @@ impl Reload {
         otherwise: Otherwise,
     ) -> Result<Reload> {
         let mut hangups = Signals::new([SIGHUP, SIGUSR2])?;
+        // The file may have been replaced after the node had read it.
+        if HAS_EARLY_SIGNAL.load(SeqCst) {
+            let _ = reason.send(Reason::Change);
+        }
         let (signalled, load, log, first) = (reason.clone(), file.load.clone(), file.log.clone(), file.seen);
         thread::Builder::new().name("hangup".into()).spawn(move || {
             for signal in hangups.forever() {

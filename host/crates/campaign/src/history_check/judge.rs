@@ -298,6 +298,7 @@ impl Options {
         let Tested { about, flags, wrong, left_out, .. } = run;
         self.require(&about.workload, None)?;
         let options = workload::Options {
+            fakes: Vec::new(),
             nodes: about.nodes.clone(),
             concurrency: about.concurrency,
             latency_ms: flags.latency,
@@ -367,6 +368,7 @@ impl Options {
 /// Placeholder options for a workload that only checks a history and generates no operations.
 fn plain_options() -> workload::Options {
     workload::Options {
+        fakes: Vec::new(),
         nodes: vec!["n1".to_owned()],
         concurrency: 2,
         latency_ms: 0,

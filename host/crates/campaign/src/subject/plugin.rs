@@ -34,6 +34,8 @@ pub struct PluginSubject {
     pub plugin: Plugin,
     /// The plugin that a swap installs.
     pub successor: Option<Plugin>,
+    /// The plugins of `--service`.
+    pub fakes: Vec<Plugin>,
     /// The limits, timeouts and settings of each node.
     pub setup: Setup,
     /// The optimizer, if any version of the plugin starts on unoptimized baseline code.
@@ -61,8 +63,9 @@ impl Source for PluginSource {
         spec.load_versions(test, load_other)?;
         let (plugin, name) = load_plugin(&self.0, nodes, loader)?;
         let successor = spec.successor().map(load_other).transpose()?;
+        let fakes = spec.service.iter().map(|(_, name)| load_other(name)).collect::<Result<_>>()?;
         let setup = Setup { log_level: request.log_level, ..spec.setup() };
-        let subject = PluginSubject { name, plugin, successor, setup, optimizer: None };
+        let subject = PluginSubject { name, plugin, successor, fakes, setup, optimizer: None };
         Ok(Arc::new(subject.with_optimizer(test)))
     }
 }
@@ -78,7 +81,7 @@ impl PluginSubject {
     fn with_optimizer(self, test: &Test) -> PluginSubject {
         let builds = test.variation.versions.builds.to_vec();
         let others = self.other_plugins(test).chain(builds.iter().map(|build| &build.plugin));
-        let optimizer = Optimizer::of_plugins([&self.plugin].into_iter().chain(others));
+        let optimizer = Optimizer::of_plugins([&self.plugin].into_iter().chain(others).chain(&self.fakes));
         PluginSubject { optimizer: optimizer.map(Arc::new), ..self }
     }
 }
@@ -105,9 +108,10 @@ impl Subject for PluginSubject {
         let (mut setup, nodes) = (self.setup.clone(), &test.options.nodes);
         setup.settings.extend_from_slice(&test.variation.settings);
         let cluster = SimulatedCluster::new(&self.plugin, nodes.len(), setup, test.seed).for_test(test);
-        Box::new(
-            cluster.with_versions(&test.variation.versions, nodes).with_successor(self.successor.as_ref()),
-        )
+        let cluster = cluster
+            .with_versions(&test.variation.versions, nodes)
+            .with_fakes(&test.options.fakes, &self.fakes);
+        Box::new(cluster.with_successor(self.successor.as_ref()))
     }
 
     fn keeping(&self, request: &Request, spec: &TestSpec) -> Keeping {
@@ -119,7 +123,7 @@ impl Subject for PluginSubject {
     }
 
     fn fingerprint(&self) -> Option<String> {
-        self.name.hash.clone().filter(|_| self.successor.is_none())
+        self.name.hash.clone().filter(|_| self.successor.is_none() && self.fakes.is_empty())
     }
 
     fn why_no_state(&self) -> String {

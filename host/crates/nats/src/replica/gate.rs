@@ -17,6 +17,7 @@ use super::marker::Marker;
 use super::stream::{Stream, Trouble};
 use super::trim::{self, Pass};
 use super::writer::{Deposed, Writer};
+use crate::health::Health;
 
 /// An idle process appends an empty commit after this time, so that no standby claims the node.
 const HEARTBEAT: Duration = Duration::from_millis(500);
@@ -96,7 +97,8 @@ impl Gate {
         let (report, progress) = watch::channel(Progress::of(&writer, 0));
         let (id, lineage) = (writer.id, writer.head.plugin.clone());
         let (limit, max_bytes) = watch::channel(max_bytes);
-        let check = check_and_purge(writer.stream.clone(), progress.clone(), limit, warn);
+        let check =
+            check_and_purge(writer.stream.clone(), writer.health.clone(), progress.clone(), limit, warn);
         tokio::spawn(async {
             tokio::select! {
                 _ = write(writer, marker, queue, report) => {}
@@ -223,15 +225,20 @@ async fn write(
     Ok(())
 }
 
-/// Deletes the entries before each new base. Returns if the stream lacks a later one, or could drop one.
+/// Deletes the entries before each new base, and logs why appends wait. Returns if the stream lacks a later one, or could drop one.
 async fn check_and_purge(
     stream: Stream,
+    health: Health,
     mut progress: watch::Receiver<Progress>,
     limit: watch::Sender<Option<u64>>,
     warn: mpsc::Sender<String>,
 ) {
-    let mut has_failed = false;
+    let (mut has_failed, mut logged) = (false, String::new());
     loop {
+        let obstacle = health.lock().standing().obstacle.clone();
+        if obstacle != std::mem::replace(&mut logged, obstacle.clone()) && !obstacle.is_empty() {
+            let _ = warn.try_send(format!("cannot append to the stream {} yet: {obstacle}", stream.name));
+        }
         let base = progress.borrow().base;
         match stream.survey().await.inspect(|extent| _ = limit.send(extent.max_bytes)) {
             Ok(extent) if extent.first < base => {

@@ -27,6 +27,7 @@ pub(crate) use self::entry::Position;
 pub(crate) use self::gate::{Gate, Held, Outgoing};
 pub(crate) use self::marker::ensure_not_replicated;
 pub(crate) use self::standby::{Replica, Standby};
+pub(crate) use self::stream::Stream;
 pub(crate) use self::versions::Versions;
 
 /// What a process does for its node.

@@ -17,9 +17,9 @@ use super::entry::{Head, Position};
 use super::follower::Follower;
 use super::gate::Gate;
 use super::marker::Marker;
-use super::stream::{Extent, Stream, Trouble, check_version};
+use super::stream::{Extent, FULL, Stream, Trouble, check_version};
 use super::versions::Versions;
-use super::writer::Writer;
+use super::writer::{MAX_PART_BYTES, Writer};
 use crate::access::server_name;
 use crate::health::Health;
 use crate::membership::NodeList;
@@ -202,6 +202,11 @@ impl Standby<'_> {
             extent => extent?,
         };
         let head = &follower.replay.head;
+        // A claim may still fit, but the writer is silent only because its own entry does not.
+        let room = extent.max_bytes.map_or(u64::MAX, |limit| limit.saturating_sub(extent.bytes));
+        if room < (MAX_PART_BYTES + 1024) as u64 && extent.first >= head.base {
+            return Err(Trouble::Unavailable(FULL.to_owned()));
+        }
         self.list
             .check(&head.nodes, &format!("the stream {}", follower.stream.name))
             .map_err(Trouble::Refused)?;

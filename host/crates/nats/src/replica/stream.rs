@@ -30,6 +30,13 @@ const IMPORTED: &str = "glomers.imported";
 
 const NO_MESSAGE_FOUND: u32 = 10037;
 
+/// The errors of an append for which the account, the server or the stream has no room.
+const NO_ROOM: [u32; 3] = [10002, 10023, 10077];
+
+/// What to do about a stream without room.
+pub(super) const FULL: &str =
+    "it is full; raise its max_bytes, or the storage limit of its account or server";
+
 /// Why a process cannot use the log now.
 pub(super) enum Trouble {
     /// The stream does not exist.
@@ -54,7 +61,7 @@ pub(super) struct Extent {
 }
 
 #[derive(Clone)]
-pub(super) struct Stream {
+pub(crate) struct Stream {
     pub jetstream: JetStream,
     pub name: String,
     /// An entry's subject is this prefix and its writer.
@@ -79,8 +86,19 @@ impl Stream {
         Stream { jetstream, name: format!("DISK_{}+{node}", names.cluster()), prefix: names.disk(node) }
     }
 
+    /// Fails if JetStream says that the node has a stream. An ordinary node would ignore its data.
+    pub async fn ensure_absent(&self) -> anyhow::Result<()> {
+        anyhow::ensure!(
+            self.ask("STREAM.INFO", json!({})).await.is_err(),
+            "this node is replicated, and its disk is in the stream {}; pass --replicated, or run the node on a \
+             directory from `{HOST} cluster export`",
+            self.name
+        );
+        Ok(())
+    }
+
     /// Describes a loss of data. `what` lacks its subject.
-    pub fn loss(&self, what: &str) -> Trouble {
+    pub(super) fn loss(&self, what: &str) -> Trouble {
         Trouble::Refused(format!(
             "the stream {} {what}, so acknowledged writes may be lost; restore a backup with `{HOST} cluster \
              import`, or see \"A lost stream\" in replication.md",
@@ -89,7 +107,7 @@ impl Stream {
     }
 
     /// Creates the stream unless it exists, and returns warnings for the operator.
-    pub async fn create(&self, is_imported: bool) -> Result<Vec<String>, Trouble> {
+    pub(super) async fn create(&self, is_imported: bool) -> Result<Vec<String>, Trouble> {
         check_version(&self.jetstream.client.server_info().version).map_err(Trouble::Refused)?;
         let config = json!({
             "name": self.name,
@@ -107,7 +125,7 @@ impl Stream {
     }
 
     /// Asks the current leader for the stream's extent, and checks that its settings keep every entry.
-    pub async fn survey(&self) -> Result<Extent, Trouble> {
+    pub(super) async fn survey(&self) -> Result<Extent, Trouble> {
         let info = self.ask("STREAM.INFO", json!({})).await.map_err(|error| match error.err_code {
             STREAM_NOT_FOUND => Trouble::Absent,
             _ => Trouble::Unavailable(error.description),
@@ -158,7 +176,13 @@ impl Stream {
             headers.insert("Nats-Expected-Last-Subject-Sequence-Subject", self.subject(after.writer));
         }
         let request = Request::new().headers(headers).payload(payload.into()).timeout(Some(TIMEOUT));
-        let reply = self.jetstream.send(self.subject(writer), request).await.map_err(|it| it.description)?;
+        let reply =
+            self.jetstream.send(self.subject(writer), request).await.map_err(|error| match error {
+                ApiError { err_code, description } if NO_ROOM.contains(&err_code) => {
+                    format!("{FULL} ({description})")
+                }
+                _ => error.description,
+            })?;
         (reply["seq"] == after.number + 1).then_some(()).ok_or_else(|| format!("JetStream replied {reply}"))
     }
 

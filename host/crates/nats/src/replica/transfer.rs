@@ -131,7 +131,7 @@ impl Transfer<'_> {
         let nodes = NodeList::stored(&folder)?;
         let exists = || {
             anyhow!(
-                "the stream {} exists; an import fills only an absent one, so export it and delete it first",
+                "the stream {} exists; an import fills only an absent one, so delete it first, after an export if it has data",
                 stream.name
             )
         };

@@ -11,7 +11,7 @@ use super::stream::{Extent, Stream};
 use crate::health::Health;
 
 /// The most bytes of a commit in one entry. A link of 2 Mbit/s carries them before the append is repeated.
-const MAX_PART_BYTES: usize = 192 << 10;
+pub(super) const MAX_PART_BYTES: usize = 192 << 10;
 
 /// An upper bound on what the subject and the headers add to an entry.
 const ENVELOPE_BYTES: usize = 256;

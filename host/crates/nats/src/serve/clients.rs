@@ -24,7 +24,15 @@ impl Server<'_> {
     pub(super) fn record_reply(&mut self, client: &str, body: &str) {
         let Some(request) = json::field(body, "in_reply_to") else { return };
         let error = ErrorReply::parse(body).inspect(|error| self.metrics.error_reply(error.code));
-        self.health.lock().record_reply(Instant::now(), (client, request), error);
+        self.record_outcome((client, request), error);
+    }
+
+    fn record_outcome(&mut self, request: (&str, &str), error: Option<ErrorReply>) {
+        let (mut health, now) = (self.health.lock(), Instant::now());
+        if let Some((kind, began)) = health.request_types.find(request) {
+            self.metrics.request_ended(kind, now - began, error.as_ref().map(|error| error.code));
+        }
+        health.record_reply(now, request, error);
     }
 
     /// Replies with error 0 to the outside requests whose deadline is not after `until_ns`.
@@ -33,11 +41,7 @@ impl Server<'_> {
             let (code, text) =
                 (ErrorCode::TIMEOUT, format!("{reason}; the request may or may not have taken effect"));
             self.reply_error(&client, Some(&MsgId::Other(msg_id.clone().into())), code, &text).await;
-            self.health.lock().record_reply(
-                Instant::now(),
-                (&client, &msg_id),
-                Some(ErrorReply { code, text }),
-            );
+            self.record_outcome((&client, &msg_id), Some(ErrorReply { code, text }));
         }
     }
 

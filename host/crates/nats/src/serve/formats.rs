@@ -47,7 +47,7 @@ impl Server<'_> {
 
     /// Takes the version that has been compiled, and swaps to it or begins its admission.
     pub(super) fn admit_new_version(&mut self) -> Result<(), Fatal> {
-        let Some(version) = take_version(self.reload) else { return Ok(()) };
+        let Some(version) = take_version(&self.process.reload) else { return Ok(()) };
         let Ok((plugin, _)) = &version.plugin else { return self.swap_to(version) };
         let declared = self.node.declared_format(plugin);
         let candidate = self.note_version(plugin.version(), declared);

@@ -13,17 +13,19 @@ use glomers_runtime::node::Node;
 use glomers_stdio::process::{self, End, Process, Stop};
 use tokio::sync::mpsc;
 
+use super::crashes::Crashes;
 use super::formats::Formats;
 use super::replication::Active;
 use super::{Inputs, Server, async_socket, wait_readable};
 use crate::access::{Access, Events};
+use crate::gateway::Gateway;
 use crate::health::Health;
-use crate::http::Endpoint;
 use crate::inbox::Inbox;
 use crate::membership::{Membership, NodeList};
 use crate::metrics::Metrics;
+use crate::monitor::Monitor;
 use crate::names::Names;
-use crate::replica::{Replica, Standby, ensure_not_replicated};
+use crate::replica::{Replica, Standby, Stream, ensure_not_replicated};
 use crate::requests::Requests;
 use crate::services::{self, JetStream, Owner, Services};
 use crate::wire::Wire;
@@ -45,6 +47,7 @@ pub(crate) struct Host<'a> {
     metrics: Metrics,
     http: Option<TcpListener>,
     replica: Option<Replica>,
+    _gateway: Option<Gateway>,
 }
 
 impl<'a> Host<'a> {
@@ -65,14 +68,39 @@ impl<'a> Host<'a> {
         let listen =
             |address| TcpListener::bind(address).with_context(|| format!("cannot listen on {address}"));
         let (http, replica) = (options.http.as_ref().map(listen).transpose()?, replica.transpose()?);
-        Ok(Host { plugin, member, options, process, stop, metrics: Metrics::new(), http, replica })
+        let subject = Names::new(&member.cluster).subject(&member.node).expect("a node has a subject");
+        let start =
+            |listen| Gateway::start(listen, &options.access, subject, process.timeouts.request_timeout);
+        let gateway = options.listen.as_ref().map(start).transpose()?;
+        if let Some(Gateway { address, .. }) = &gateway {
+            process.log.write(
+                &member.node,
+                Level::Info,
+                Origin::Host,
+                &format!("taking requests at http://{address}/"),
+            );
+        }
+        Ok(Host {
+            plugin,
+            member,
+            options,
+            process,
+            stop,
+            metrics: Metrics::new(),
+            http,
+            replica,
+            _gateway: gateway,
+        })
     }
 
-    /// Runs a node until SIGTERM or SIGINT arrives, or its plugin traps. Returns `None` if the process was deposed.
+    /// Runs a node until SIGTERM or SIGINT arrives, or its plugin cannot continue. Returns `None` if the process was deposed.
     pub async fn serve(&mut self) -> Result<Option<End>> {
-        let Host { plugin, member, options, process, stop, metrics, http, replica } = self;
+        let Host { plugin, member, options, process, stop, metrics, http, replica, .. } = self;
+        let outside = Vec::from_iter(options.outside.iter().map(|service| service.name.to_owned()));
+        let start =
+            |plugin: &_| process::start(plugin, process, Process::of_service(process, outside.clone()));
         let stopped = async_socket(stop.signals())?;
-        let Some(mut node) = process::start(plugin, process) else { return Ok(Some(End::Trapped)) };
+        let Some(mut node) = start(plugin) else { return Ok(Some(End::Trapped)) };
         let names = Names::new(&member.cluster);
         let connect_options = options.access.options()?;
         let named = connect_options.clone().name(format!("{} {}", member.cluster, member.node));
@@ -81,7 +109,7 @@ impl<'a> Host<'a> {
         let (mut file, health) = (options.plugin.clone(), Health::default());
         metrics.set_version(&file.version, None);
         if let Some(listener) = http {
-            Endpoint { client: client.clone(), metrics: metrics.clone(), health: health.clone() }
+            Monitor { client: client.clone(), metrics: metrics.clone(), health: health.clone() }
                 .listen(listener)?;
         }
         tokio::select! {
@@ -93,12 +121,17 @@ impl<'a> Host<'a> {
         Membership::join(&client, member, health.clone(), warn.clone()).await?;
         let (list, data) =
             (NodeList::new(&member.nodes, &options.previous_nodes), process.data.directory.as_ref());
+        let jetstream = JetStream::new(client.clone(), options.js_domain.clone());
+        let folder = data.map(|data| data.join(file_name(&member.node)));
         if replica.is_none() {
             duplicates::ensure_unique(&client, &names, &member.node).await?;
+            if folder.as_deref().map(NodeList::stored).transpose()?.is_some_and(|list| list.is_empty()) {
+                Stream::new(jetstream.clone(), &names, &member.node).ensure_absent().await?;
+            }
             data.iter().try_for_each(|data| list.record(data, &member.node))?;
         }
         metrics.connected();
-        let jetstream = JetStream::new(client.clone(), options.js_domain.clone());
+
         let mut active = None;
         if let Some(replica) = replica {
             let standby = Standby {
@@ -118,14 +151,14 @@ impl<'a> Host<'a> {
                 claim = standby.take_over(replica) => claim?,
             };
             if chosen.version() != plugin.version() {
-                let Some(other) = process::start(&chosen, process) else { return Ok(Some(End::Trapped)) };
+                let Some(other) = start(&chosen) else { return Ok(Some(End::Trapped)) };
                 node = other;
                 file.set_version(chosen.version().into());
             }
             node.environment().set_tracked_disk(disk);
             active = Some(Active { gate, versions: &mut replica.versions, recorded: None });
         }
-        node.environment().forbid_memory_disk();
+
         if let Err(warning) = services::check_version(&client) {
             node.log(Level::Warn, &warning);
         }
@@ -134,12 +167,15 @@ impl<'a> Host<'a> {
             names.subject(&member.node).expect("a node has a subject"),
         );
         let subscribe = async |subject: String| client.subscribe(subject).await.context(unsubscribed);
-        let messages = Inbox::of(match &active {
-            Some(active) => {
-                client.queue_subscribe(own, active.gate.queue_group()).await.context(unsubscribed)?
-            }
-            None => subscribe(own).await?,
-        });
+        let messages = Inbox::of(
+            &client,
+            match &active {
+                Some(active) => {
+                    client.queue_subscribe(own, active.gate.queue_group()).await.context(unsubscribed)?
+                }
+                None => subscribe(own).await?,
+            },
+        );
         // This subscription comes first, so that it gets every request for which the server finds a subscriber.
         let format_requests = subscribe(names.status(&member.node)).await?;
         let (all_status, status) =
@@ -147,10 +183,9 @@ impl<'a> Host<'a> {
         let upgrade_requests = subscribe(names.upgrade(&member.node)).await?;
         duplicates::watch(&client, &names, (&member.node, active.is_some()), health.clone(), warn.clone())
             .await?;
-        let folder = data.map(|data| data.join(file_name(&member.node)));
         let owner = Owner { list: Some(list), folder, health: health.clone(), ..Owner::default() };
         let (services, service_replies) =
-            Services::new(&jetstream, &member.cluster, metrics.clone(), &owner, &warn);
+            Services::new(&jetstream, &member.cluster, &options.outside, metrics.clone(), &owner, &warn);
         let wire = Wire::new(client.clone(), names.clone(), &member.node, &member.nodes, metrics.clone());
         let mut server = Server {
             inputs: Inputs {
@@ -175,7 +210,8 @@ impl<'a> Host<'a> {
             formats: Formats::default(),
             metrics: metrics.clone(),
             health,
-            reload: &process.reload,
+            process,
+            crashes: Crashes::default(),
             plugin: file,
             bundled: options.is_bundled.then(|| plugin.version().into()),
             last_swap: None,

@@ -118,7 +118,7 @@ impl Server<'_> {
         let (is_forced, is_check) = (upgrade == Action::Force, upgrade == Action::Check);
         let mut options = SwapOptions::default().forced(is_forced).check(is_check).single_attempt(!waits);
         options.is_upgrade = true;
-        request_reload(self.reload, options);
+        request_reload(&self.process.reload, options);
     }
 
     /// Withdraws a pending request whose command has gone, because nobody would watch a later swap.
@@ -148,7 +148,7 @@ impl Server<'_> {
         if let Some(upgrade_request) = &mut self.upgrade_request {
             upgrade_request.has_started |= version.options.is_upgrade;
         }
-        swap(&mut self.node, self.reload, version)
+        swap(&mut self.node, &self.process.reload, version)
     }
 
     /// Reports swaps, refusals and crashes to the status, the metrics, the health check and any open upgrade

@@ -8,15 +8,15 @@
 //! A new log starts at the Unix time in microseconds, so that timestamps keep rising if it is replaced.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, PoisonError};
-use std::time::Duration;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
 
 use async_nats::{HeaderMap, Message, Request, RequestErrorKind};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use futures_util::StreamExt;
 use glomers_protocol::ErrorCode;
 use serde::Deserialize;
-use serde_json::json;
+use serde_json::{Value, json};
 use tokio::sync::oneshot;
 
 use super::jetstream::{ApiError, JetStream};
@@ -45,7 +45,7 @@ const ENTRY_TOO_LARGE: u32 = 10054;
 /// JetStream's error code for a key without an entry.
 const NO_MESSAGE_FOUND: u32 = 10037;
 
-/// How long the stream's leader may take to answer a read.
+/// How long the stream's leader may take to answer a read, unless replicas take longer.
 const LEADER_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The length of the reply subject that the NATS client gives a request.
@@ -60,8 +60,10 @@ const NOTHING_FOUND: u16 = 404;
 /// The status of a read that reached no replica.
 const NO_RESPONDERS: u16 = 503;
 
-/// How long to wait for a replica's reply before the read is retried.
-const READ_TIMEOUT: Duration = Duration::from_millis(200);
+/// The range of the time to wait for a replica's reply before the read is retried. It follows the time that reads
+/// take, because that depends on the link and on the values.
+const MIN_READ_TIMEOUT: Duration = Duration::from_millis(200);
+const MAX_READ_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// A bucket, shared by all nodes of a cluster.
 pub(super) struct Bucket {
@@ -77,6 +79,8 @@ pub(super) struct Bucket {
 #[derive(Default)]
 struct Reads {
     last_id: u64,
+    /// The time for the next read, unless that is below [`MIN_READ_TIMEOUT`].
+    timeout: Duration,
     open: HashMap<u64, (KeyView, oneshot::Sender<ReadResult>)>,
 }
 
@@ -180,6 +184,14 @@ impl Bucket {
         self.jetstream.request(&endpoint, &json!({"seq": number}), LEADER_TIMEOUT).await.map(drop)
     }
 
+    fn reads(&self) -> MutexGuard<'_, Reads> {
+        self.reads.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn timeout(&self) -> Duration {
+        self.reads().timeout.max(MIN_READ_TIMEOUT)
+    }
+
     fn subject(&self, key: &str) -> String {
         subject(&self.name, key)
     }
@@ -258,13 +270,29 @@ impl Bucket {
     /// Like [`Bucket::read`], but also asks the stream's leader and takes the newer entry. Neither is enough
     /// alone: a follower with a damaged file claims to be up to date although it lacks entries, and a deposed
     /// leader lacks the newest ones.
-    pub async fn read_with_leader(&self, key: &str, has_id: bool) -> Result<Option<KeyView>, Failure> {
+    pub async fn read_with_leader(
+        &self,
+        key: &str,
+        has_id: bool,
+        at_least: u64,
+    ) -> Result<Option<KeyView>, Failure> {
         if !self.is_replicated {
             return self.read(key, has_id).await;
         }
-        let from_leader = |key| read_from_leader(&self.jetstream, &self.name, key);
-        let (replica, leader) =
-            tokio::try_join!(self.read(key, has_id), async { Ok(from_leader(key).await) })?;
+        let ask = |query| ask_leader(&self.jetstream, &self.name, query, self.timeout().max(LEADER_TIMEOUT));
+        let from_leader = |key| ask(json!({"last_by_subj": self.subject(key)}));
+        let (replica, leader) = if self.jetstream.is_remote() {
+            // A leaf node closes its connection if the leader's copy of a value, which is in base64, exceeds
+            // `max_payload`. So ask only for an entry that a current replica lacks.
+            let replica = self.read(key, has_id).await?;
+            let Some(current) = replica.as_ref().filter(|it| it.up_to >= at_least) else {
+                return Ok(replica);
+            };
+            let next = current.entry.as_ref().map_or(0, |entry| entry.number) + 1;
+            (replica, ask(json!({"seq": next, "next_by_subj": self.subject(key)})).await)
+        } else {
+            tokio::try_join!(self.read(key, has_id), async { Ok(from_leader(key).await) })?
+        };
         let Some((mut replica, leader)) = replica.zip(leader) else { return Ok(None) };
         // An entry that the replica lacks may have a format that it lacks too.
         if leader.up_to > replica.up_to {
@@ -281,7 +309,7 @@ impl Bucket {
     /// Reads a key from any replica. Returns `None` if the replica does not reply in time.
     pub async fn read(&self, key: &str, has_id: bool) -> Result<Option<KeyView>, Failure> {
         let (answer, answered) = oneshot::channel();
-        let number = self.reads.lock().unwrap_or_else(PoisonError::into_inner).open(answer);
+        let (number, began, timeout) = (self.reads().open(answer), Instant::now(), self.timeout());
         // The second key gives the reply a log position even if the first does not exist.
         let keys = [key, if has_id { ID } else { MARK }, FORMATS].map(|key| self.subject(key));
         let request = json!({"multi_last": keys, "batch": keys.len()}).to_string();
@@ -292,10 +320,12 @@ impl Bucket {
             .publish_with_reply(subject, format!("{}.{number}", self.inbox), request.into())
             .await;
         let seen = match sent {
-            Ok(()) => tokio::time::timeout(READ_TIMEOUT, answered).await.ok().and_then(Result::ok),
+            Ok(()) => tokio::time::timeout(timeout, answered).await.ok().and_then(Result::ok),
             Err(_) => None,
         };
-        self.reads.lock().unwrap_or_else(PoisonError::into_inner).open.remove(&number);
+        self.reads().open.remove(&number);
+        // The timeout shrinks slowly, because small values may alternate with large ones.
+        self.reads().timeout = (2 * began.elapsed()).max(timeout * 7 / 8).min(MAX_READ_TIMEOUT);
         match seen {
             Some(Ok(seen)) => Ok(Some(seen)),
             Some(Err(NO_RESPONDERS | NOTHING_FOUND)) => Err(Failure::Absent),
@@ -306,8 +336,11 @@ impl Bucket {
 
 /// Reads a key of the bucket `name` from the stream's leader. Returns `None` if no leader replies in time.
 pub(super) async fn read_from_leader(jetstream: &JetStream, name: &str, key: &str) -> Option<KeyView> {
-    let payload = json!({"last_by_subj": subject(name, key)}).to_string();
-    let request = Request::new().payload(payload.into()).timeout(Some(LEADER_TIMEOUT));
+    ask_leader(jetstream, name, json!({"last_by_subj": subject(name, key)}), LEADER_TIMEOUT).await
+}
+
+async fn ask_leader(jetstream: &JetStream, name: &str, query: Value, timeout: Duration) -> Option<KeyView> {
+    let request = Request::new().payload(query.to_string().into()).timeout(Some(timeout));
     let subject = jetstream.api_subject(&format!("STREAM.MSG.GET.KV_{name}"));
     let reply = jetstream.client.send_request(subject, request).await.ok()?;
     let reply: Reply = serde_json::from_slice(&reply.payload).ok()?;
@@ -341,8 +374,9 @@ impl Reads {
             return Some(());
         }
         let view = &mut self.open.get_mut(&number)?.0;
-        let value =
-            String::from_utf8(message.payload.to_vec()).ok().filter(|_| header("KV-Operation").is_none());
+        // An operator has deleted the key, or it has expired.
+        let is_tombstone = header("KV-Operation").or(header("Nats-Marker-Reason")).is_some();
+        let value = String::from_utf8(message.payload.to_vec()).ok().filter(|_| !is_tombstone);
         match header("Nats-Subject")?.rsplit('.').next() {
             Some(MARK | ID) => view.id = value?.parse().ok()?,
             Some(FORMATS) => {

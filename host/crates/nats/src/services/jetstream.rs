@@ -34,6 +34,11 @@ impl JetStream {
         server.jetstream && server.cluster.is_none() && self.domain.is_none()
     }
 
+    /// Whether the buckets may be beyond the connection of a leaf node.
+    pub(super) fn is_remote(&self) -> bool {
+        self.domain.is_some() || !self.client.server_info().jetstream
+    }
+
     /// The subject of an endpoint such as `STREAM.INFO.name`.
     pub(crate) fn api_subject(&self, endpoint: &str) -> String {
         match &self.domain {

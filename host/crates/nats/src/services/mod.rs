@@ -14,6 +14,7 @@ mod bucket;
 mod checks;
 mod formats;
 pub(crate) mod jetstream;
+mod outside;
 mod position;
 pub(crate) mod setup;
 
@@ -34,6 +35,7 @@ use self::checks::Checks;
 pub(super) use self::formats::Contents;
 use self::formats::{Formats, RunningFormat};
 pub(super) use self::jetstream::JetStream;
+pub use self::outside::Outside;
 use self::position::Position;
 use super::health::Health;
 use super::membership::NodeList;
@@ -42,6 +44,9 @@ use super::outcomes::{Activity, ErrorReply};
 
 /// The maximum number of one node's service calls in flight. Further calls wait.
 const MAX_IN_FLIGHT: usize = 1 << 10;
+
+/// The same for each outside service, whose calls each take a connection. Further calls fail.
+const MAX_OUTSIDE_IN_FLIGHT: usize = 128;
 
 /// A service call is abandoned after this long, including the time that it waited to start.
 const CALL_TIMEOUT: Duration = Duration::from_secs(10);
@@ -91,10 +96,12 @@ pub(super) struct Owner {
     pub format: RunningFormat,
 }
 
-/// One node's handle to the four services.
+/// One node's handle to the four services, and to those outside the cluster.
 #[derive(Clone)]
 pub(super) struct Services {
     all: Arc<[Service; 4]>,
+    /// The outside services, each with a limit on its calls in flight.
+    outside: Vec<Arc<(Outside, Semaphore)>>,
     service_replies: mpsc::Sender<ServiceReply>,
     in_flight: Arc<Semaphore>,
     metrics: Metrics,
@@ -107,6 +114,7 @@ impl Services {
     pub fn new(
         jetstream: &JetStream,
         cluster: &str,
+        outside: &[Outside],
         metrics: Metrics,
         owner: &Owner,
         warn: &mpsc::Sender<String>,
@@ -119,8 +127,17 @@ impl Services {
             tokio::spawn(async move { all[index].watch().await });
         }
         let in_flight = Arc::new(Semaphore::new(MAX_IN_FLIGHT));
+        let outside =
+            outside.iter().map(|it| Arc::new((it.clone(), Semaphore::new(MAX_OUTSIDE_IN_FLIGHT)))).collect();
         (
-            Services { all, service_replies: sender, in_flight, metrics, health: owner.health.clone() },
+            Services {
+                all,
+                outside,
+                service_replies: sender,
+                in_flight,
+                metrics,
+                health: owner.health.clone(),
+            },
             service_replies,
         )
     }
@@ -133,7 +150,9 @@ impl Services {
     /// Starts a [noted](Services::note) call in the background. Returns `false` if `service` is not the name of a
     /// service.
     pub fn call(&self, service: &str, body: &str) -> bool {
-        let Some(index) = NAMES.iter().position(|name| *name == service) else { return false };
+        let Some(index) = NAMES.iter().position(|name| *name == service) else {
+            return self.call_outside(service, body);
+        };
         let (this, body) = (self.clone(), body.to_owned());
         tokio::spawn(async move {
             let began = Instant::now();
@@ -155,6 +174,32 @@ impl Services {
             }
             let body = reply.map_err(|error| error.to_string());
             let _ = this.service_replies.send(ServiceReply { service: NAMES[index], body }).await;
+        });
+        true
+    }
+
+    fn call_outside(&self, name: &str, body: &str) -> bool {
+        let Some(service) = self.outside.iter().find(|it| it.0.name == name).cloned() else { return false };
+        let (this, body) = (self.clone(), body.to_owned());
+        tokio::spawn(async move {
+            let ((outside, in_flight), began) = (&*service, Instant::now());
+            let reply = match in_flight.try_acquire() {
+                Ok(_permit) => outside.call(&this.all[0].jetstream.client, &body).await,
+                Err(_) => kv::error(
+                    ErrorCode::TEMPORARILY_UNAVAILABLE,
+                    "the call was not sent: too many are in flight",
+                ),
+            };
+            this.metrics.served(outside.name, began.elapsed());
+            let error = ErrorReply::parse(&reply);
+            this.record(outside.name, &body, error.clone());
+            let body = match (Body::scan(&body).ok().and_then(|it| it.msg_id), error) {
+                (Some(msg_id), _) => Ok(in_reply_to(Some(&msg_id), reply)),
+                // The plugin expects no reply, so only the log can show a failure.
+                (None, Some(error)) => Err(error.to_string()),
+                (None, None) => return,
+            };
+            let _ = this.service_replies.send(ServiceReply { service: outside.name, body }).await;
         });
         true
     }
@@ -427,7 +472,7 @@ impl Service {
             let id = self.position().id;
             let seen = match self.consistency {
                 Consistency::Eventual => bucket.read(key, id != 0).await,
-                _ => bucket.read_with_leader(key, id != 0).await,
+                _ => bucket.read_with_leader(key, id != 0, *at_least).await,
             };
             match seen {
                 Ok(Some(seen)) if seen.id != id => self.check().await?,

@@ -8,7 +8,7 @@ use std::hash::BuildHasher;
 
 use glomers_simulator::disks::Kept;
 use glomers_simulator::journal::Link;
-use glomers_simulator::schedule::{Entry, Message, MessageName, server};
+use glomers_simulator::schedule::{Entry, Message, MessageName};
 use glomers_simulator::{DiskCrash, Run, Test};
 use glomers_traffic::shape;
 use rustc_hash::FxBuildHasher;
@@ -209,7 +209,7 @@ impl Crash {
 
 /// The link of the message, scheduling delay or sync that an entry names, and its number on that link.
 fn place(test: &Test, entry: &Entry) -> Option<(Link, u32)> {
-    let name = |place: u32| server(&test.options.nodes, place as usize).into();
+    let name = |place: u32| test.options.server(place as usize).into();
     match *entry {
         Entry::Message(Message { name: MessageName { src, dest, nth }, .. }) => {
             Some(((name(src), name(dest)), nth))

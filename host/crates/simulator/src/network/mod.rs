@@ -243,6 +243,17 @@ impl Network {
         }
     }
 
+    /// Adds the services that a plugin plays.
+    pub(crate) fn with_fakes(mut self, names: &[String]) -> Network {
+        names.iter().for_each(|name| _ = self.places.number(name));
+        self
+    }
+
+    /// Whether this is the name of a service, built in or not.
+    pub(crate) fn is_service(&self, name: &str) -> bool {
+        self.places.known(name).is_some_and(|place| place as usize >= self.nodes.len())
+    }
+
     /// Sets whether messages between nodes stay in flight while their receiver is down. Such messages are
     /// addressed to its previous incarnation.
     pub(crate) fn keeping_in_flight(self, keeps_in_flight: bool) -> Network {

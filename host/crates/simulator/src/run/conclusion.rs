@@ -108,6 +108,7 @@ impl Loop<'_> {
             declaration: incidents.declaration,
             journal: world.journal,
             measured: world.measured,
+            fakes: test.options.fakes.clone(),
             observed: world.observed,
         };
         if let Some(ports) = ports {

@@ -4,7 +4,6 @@ use glomers_checker::checker::verdict::seconds;
 use glomers_checker::history::Value;
 use glomers_protocol::interface::{Claim, is_declaration};
 use glomers_protocol::{Body, is_client, quote};
-use glomers_services as services;
 
 use super::nodes::{Life, Node, Nodes};
 use super::world::World;
@@ -32,10 +31,25 @@ impl Loop<'_> {
     }
 
     fn drain_outputs(&mut self, cause: Cause) {
-        let Loop { world, clients, incidents, inside, nodes: Nodes { names, all, cluster, .. }, .. } = self;
+        let Loop {
+            test,
+            world,
+            clients,
+            incidents,
+            inside,
+            fakes,
+            nodes: Nodes { names, all, cluster, .. },
+            ..
+        } = self;
         let (mut deaths, mut said, mut syncs) = (Vec::new(), Vec::new(), Vec::new());
         let is_strict = cluster.carrier().is_none();
+        let name =
+            |index: usize| names.get(index).unwrap_or_else(|| &test.options.fakes[index - names.len()]);
         cluster.drain(&mut |node, output| match output {
+            Output::Message { src, dest, body } if node >= names.len() => {
+                fakes.post(world, (src, dest), body)
+            }
+            Output::Death(death) if node >= names.len() => incidents.crashed(name(node), world.now_ns, death),
             Output::Message { src, dest, body } => {
                 Outgoing { world, clients, incidents, names, nodes: all, node, is_strict }
                     .post(src, dest, body);
@@ -54,14 +68,14 @@ impl Loop<'_> {
             Output::Sync(call) => syncs.push((node, call)),
         });
         for (node, assertion) in said {
-            if assertion.outcome == Outcome::Seen && assertion.name.0 != Claim::Always {
+            if assertion.outcome == Outcome::Seen && assertion.name.0 != Claim::Always && node < names.len() {
                 world.notice(Observation::Assertion { node });
                 if let Some(visits) = &mut inside.visits {
                     visits.add_assertion(&assertion.name.1, world.moment());
                 }
             }
             let state = || cluster.inspect(node, world.now_ns);
-            incidents.assertions.note(assertion, &names[node], world.now_ns, cause, state);
+            incidents.assertions.note(assertion, name(node), world.now_ns, cause, state);
         }
         // A rollback during the follow-up can report a crash from the recorded run. The cluster keeps such
         // incidents until the run is concluded.
@@ -71,7 +85,11 @@ impl Loop<'_> {
             incidents.passed_checks[checks..].iter().for_each(|node| all[*node].swap_order = None);
         }
         for (node, call) in syncs {
-            self.plan_sync(node, call, cause);
+            if node < self.nodes.len() {
+                self.plan_sync(node, call, cause);
+            } else {
+                self.run_fake(node, cause, |cluster, now_ns| cluster.synced(node, now_ns, call));
+            }
         }
         for (node, death) in deaths {
             self.restart_or_record_death(node, death);
@@ -100,6 +118,8 @@ impl Loop<'_> {
             self.hand_to_node(node, message);
         } else if self.clients.ever_named(dest).is_some() {
             self.hand_to_client(message);
+        } else if let Some(fake) = self.fake(dest) {
+            self.hand_to_fake(fake, message);
         } else {
             self.hand_to_service(message);
         }
@@ -243,7 +263,7 @@ impl Outgoing<'_> {
         }
         match self.clients.ever_named(dest) {
             Some(_) if self.clients.named(dest).is_none() => Err(Offending::TooLate),
-            None if !services::NAMES.contains(&dest) => Err(Offending::UnknownDestination),
+            None if !self.world.network.is_service(dest) => Err(Offending::UnknownDestination),
             _ => Ok(()),
         }
     }

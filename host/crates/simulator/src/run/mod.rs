@@ -5,6 +5,7 @@
 mod conclusion;
 mod connections;
 mod disks;
+mod fakes;
 mod faults;
 mod impatience;
 mod incidents;
@@ -32,6 +33,7 @@ mod world;
 use std::sync::atomic::Ordering::Relaxed;
 
 use self::conclusion::Totals;
+use self::fakes::Fakes;
 use self::incidents::Incidents;
 use self::inside::Inside;
 use self::lacking::Support;
@@ -93,6 +95,8 @@ enum Event {
     Arrive { message: MessageId, incarnation: u32 },
     /// A timer of the node may be due.
     Alarm { node: usize },
+    /// A timer of the fake with this index in the cluster may be due.
+    Fake { fake: usize },
     /// A timer of the node's client program or network stack may be due.
     Machine { node: usize },
     /// A machine sends a keepalive probe on a connection.
@@ -167,6 +171,7 @@ pub(super) struct Loop<'t> {
     shares_timeout: bool,
     world: World,
     nodes: Nodes<'t>,
+    fakes: Fakes,
     supervisor: Supervisor,
     clients: Clients,
     operations: Operations<'t>,
@@ -210,6 +215,7 @@ impl<'t> Loop<'t> {
             shares_timeout: false,
             world,
             nodes: Nodes::new(&test.options.nodes, cluster),
+            fakes: Fakes::default(),
             supervisor: Supervisor::new(startup, test.options.nodes.len()),
             clients: Clients::default(),
             operations: Operations::new(workload, test.options.concurrency),
@@ -297,6 +303,7 @@ impl<'t> Loop<'t> {
 
     /// Starts and initialises all nodes, and sets them up.
     fn prepare(&mut self) {
+        self.start_fakes();
         let mut latest_ns = 0;
         for node in self.start_in_turn()..self.nodes.len() {
             let after_ns = self.world.decisions.start_after_ns(node, self.test.start_spread_ns / 2);
@@ -538,6 +545,7 @@ impl<'t> Loop<'t> {
             Event::Restart { node, exited_ns } => self.restart_server(node, exited_ns),
             Event::Arrive { message, incarnation } => self.arrive(message, incarnation),
             Event::Alarm { node } => self.wake(node),
+            Event::Fake { fake } => self.wake_fake(fake),
             Event::Machine { node } => self.wake_machine(node),
             Event::Probe(probe) => self.answer_probe(&probe),
             Event::Synced { node, incarnation_ns, sync } => self.sync(node, incarnation_ns, sync),

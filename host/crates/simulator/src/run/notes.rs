@@ -6,7 +6,7 @@ use glomers_checker::checker::verdict::seconds;
 use super::{Loop, NS_PER_MS, Phase};
 use crate::disks::Kept;
 use crate::journal::{Journal, Link, Note};
-use crate::schedule::{Entry, Fate, Flaw, Message, MessageName, server};
+use crate::schedule::{Entry, Fate, Flaw, Message, MessageName};
 use crate::{Run, Test};
 
 /// The largest schedule that gets notes. A longer one would not fit in a timeline.
@@ -111,7 +111,7 @@ fn describe_each(
     load_began_ns: u64,
     journal: &Journal,
 ) -> Vec<Option<Note>> {
-    let name = |place: usize| server(&test.options.nodes, place);
+    let name = |place: usize| test.options.server(place);
     let link = |message: &MessageName| -> Link {
         (name(message.src as usize).into(), name(message.dest as usize).into())
     };

@@ -1,20 +1,42 @@
 //! Calls to the services: their replies, and the failures that the `service` fault injects.
 
-use glomers_protocol::{Body, json};
-use glomers_services::{NAMES, in_reply_to, kv};
+use glomers_protocol::{Body, ErrorCode, json};
+use glomers_services::kv::{Operation, Request};
+use glomers_services::{in_reply_to, kv};
 use rustc_hash::FxHashMap;
 use smol_str::SmolStr;
 
 use super::{NS_PER_MS, World};
-use crate::Test;
 use crate::journal::MessageId;
 use crate::nemesis::{CallFailure, Fault, FaultAction, Outage};
 use crate::network::{Chance, DropReason};
 use crate::offence::Kind as Offending;
+use crate::{Test, schedule};
 
 /// Each consecutive failure of a node's calls takes a millisecond longer, up to this limit. Without latency,
 /// a node that retries at once would otherwise stop virtual time, and the outage would never end.
 const MAX_ERROR_DELAY_MS: u64 = 100;
+
+/// The `max_payload` of a NATS server with default settings.
+const MAX_VALUE_BYTES: usize = 1 << 20;
+
+/// Whether a run has the `service` fault. A schedule must have it as an entry, because shrinking drops the flag.
+pub(super) fn imitates_cluster(test: &Test) -> bool {
+    let scripted = test.script.as_ref().map(|script| schedule::faults(&script.schedule.entries));
+    test.all_faults().has(Fault::Service) || scripted.is_some_and(|faults| faults.has(Fault::Service))
+}
+
+/// The reply to a write whose value a real cluster would refuse.
+fn refuse_large_value(request: &str) -> Option<String> {
+    let (msg_id, parsed) = kv::read(Some(request).filter(|it| it.len() > MAX_VALUE_BYTES)?).ok()?;
+    let Ok(Request { operation: Operation::Write(value) | Operation::Cas { to: value, .. }, .. }) = parsed
+    else {
+        return None;
+    };
+    let text = "the value exceeds 1 MiB, the default max_payload of a NATS server; split it";
+    (value.to_string().len() > MAX_VALUE_BYTES)
+        .then(|| in_reply_to(msg_id.as_ref(), kv::error(ErrorCode::MALFORMED_REQUEST, text)))
+}
 
 /// The state of the `service` fault.
 pub(super) struct Outages {
@@ -27,8 +49,8 @@ pub(super) struct Outages {
 }
 
 #[derive(Clone, Copy)]
-struct FailingCall {
-    failure: CallFailure,
+pub(super) struct FailingCall {
+    pub failure: CallFailure,
     /// The incarnation of the caller.
     caller: Result<u32, DropReason>,
     delay_ms: u64,
@@ -56,7 +78,7 @@ impl Outages {
 impl World {
     /// Decides whether the message that was just posted will fail, if it is a node's request to a service.
     pub(super) fn decide_call(&mut self, message: MessageId, src: &str, dest: &str) {
-        let Some(outages) = self.outages.as_mut().filter(|_| NAMES.contains(&dest)) else { return };
+        let Some(outages) = self.outages.as_mut().filter(|_| self.network.is_service(dest)) else { return };
         let Some((node, ends)) = self.network.node(src).zip(self.network.ends(src, dest)) else { return };
         let Some(failure) = self.decisions.call_failure(ends, outages.current[node]) else {
             outages.streaks[node] = 0;
@@ -69,11 +91,17 @@ impl World {
             .insert(message, FailingCall { failure, caller: self.network.receiver(src), delay_ms });
     }
 
+    /// How a request that has just arrived at its service fails, if it does.
+    pub(super) fn take_failure(&mut self, message: MessageId) -> Option<FailingCall> {
+        let failing = self.outages.as_mut().and_then(|outages| outages.failing.remove(&message));
+        self.observed.failed_calls += usize::from(failing.is_some());
+        failing
+    }
+
     /// Delivers a request to its service, and sends the reply. Returns the request's protocol violation, if
     /// any.
     pub(super) fn serve(&mut self, message: MessageId) -> Option<(Offending, String)> {
-        let failing = self.outages.as_mut().and_then(|outages| outages.failing.remove(&message));
-        self.observed.failed_calls += usize::from(failing.is_some());
+        let failing = self.take_failure(message);
         if failing.is_some_and(|call| call.failure == CallFailure::LostRequest) {
             self.lose(message, DropReason::Loss);
             return None;
@@ -84,7 +112,10 @@ impl World {
         let mut offence = None;
         if failing.is_none_or(|call| call.failure.takes_effect()) {
             self.decisions.prepare_reply(&dest, self.network.ends(&dest, &src));
-            let Some(result) = self.services.handle(&dest, &src, &body, &mut self.decisions) else {
+            let refusal = self.has_real_limits.then(|| refuse_large_value(&body)).flatten().map(Ok);
+            let Some(result) =
+                refusal.or_else(|| self.services.handle(&dest, &src, &body, &mut self.decisions))
+            else {
                 self.lose(message, DropReason::Unknown);
                 return None;
             };
@@ -104,7 +135,13 @@ impl World {
         offence
     }
 
-    fn send_reply(&mut self, service: &str, node: &str, reply: &str, failing: Option<FailingCall>) {
+    pub(super) fn send_reply(
+        &mut self,
+        service: &str,
+        node: &str,
+        reply: &str,
+        failing: Option<FailingCall>,
+    ) {
         let reason = match failing {
             Some(call) if call.failure == CallFailure::LostReply => DropReason::Loss,
             // The next incarnation numbers its calls from 1 again, and would apply the error to one of its
@@ -125,7 +162,7 @@ impl World {
 }
 
 /// The error with which a request fails, unless it gets no reply.
-fn error_reply(failure: CallFailure, request: &str) -> Option<String> {
+pub(super) fn error_reply(failure: CallFailure, request: &str) -> Option<String> {
     let (code, text) = failure.error()?;
     Some(in_reply_to(Body::scan(request).ok()?.msg_id.as_ref(), kv::error(code, text)))
 }

@@ -106,6 +106,7 @@ impl Cluster for Fake {
 
 pub fn test(workload: &str, nodes: usize) -> Test {
     let options = workload::Options {
+        fakes: Vec::new(),
         nodes: (0..nodes).map(|node| format!("n{node}")).collect(),
         concurrency: nodes,
         latency_ms: 0,

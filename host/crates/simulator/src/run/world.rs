@@ -11,7 +11,7 @@ use super::Event;
 use super::loops::throttle::Throttle;
 use super::recovery::Growth;
 use super::rounds::Director;
-use super::services::Outages;
+use super::services::{Outages, imitates_cluster};
 use crate::Test;
 use crate::decisions::Decisions;
 use crate::decisions::planner::Observation;
@@ -47,6 +47,8 @@ pub(super) struct World {
     pub services: Services,
     /// The state of the `service` fault. Present only while service calls can fail.
     pub outages: Option<Outages>,
+    /// Whether the services have the limits of a real cluster.
+    pub has_real_limits: bool,
     has_adversary: bool,
     /// Whether the adversary has started to watch messages for targeted faults.
     is_ambushing: bool,
@@ -72,6 +74,7 @@ impl World {
             now_ns: 0,
             load_began_ns: 0,
             network: Network::new(test.network.clone(), &test.options.nodes, flawed)
+                .with_fakes(&test.options.fakes)
                 .keeping_in_flight(test.variation.keeps_in_flight)
                 .with_links(test.variation.links),
             director: None,
@@ -97,6 +100,7 @@ impl World {
             shapes: Vec::new(),
             services: Services::new(test.lww_replicas, test.lww_merge),
             outages: Outages::of(test),
+            has_real_limits: imitates_cluster(test),
             queues: test.network.head_of_line.then(HeadOfLine::default),
         }
     }

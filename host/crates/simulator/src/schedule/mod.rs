@@ -6,7 +6,6 @@
 mod notation;
 
 pub use self::notation::{Names, complaint};
-use glomers_services as services;
 
 use super::disks::Kept;
 use super::nemesis::{CallFailure, FaultEpisode, Faults};
@@ -39,8 +38,7 @@ pub struct Scripted {
     pub fork: Option<(u64, Seed)>,
 }
 
-/// A decision. Nodes and services are numbered: first the nodes in the cluster's order, then the services in
-/// the order of [`services::NAMES`].
+/// A decision. Nodes and services are numbered: see [`Options::servers`](crate::workload::Options::servers).
 #[derive(Clone, Debug, PartialEq)]
 pub enum Entry {
     /// A node starts with a delay.
@@ -124,11 +122,6 @@ pub struct Message {
     pub name: MessageName,
     /// How the message's delivery differs from the default.
     pub fate: Fate,
-}
-
-/// The name of the node or service with index `place`, numbered as in [`MessageName`].
-pub fn server(nodes: &[String], place: usize) -> &str {
-    nodes.get(place).map_or_else(|| services::NAMES[place - nodes.len()], String::as_str)
 }
 
 /// Identifies a message as the nth from one server to another.

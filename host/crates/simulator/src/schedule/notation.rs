@@ -8,12 +8,12 @@ use std::io;
 
 use glomers_checker::history::Value;
 use glomers_protocol::json::{self, RawStr};
-use glomers_services as services;
+
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::value::RawValue;
 use smallvec::SmallVec;
 
-use super::{Entry, Fate, Flaw, Message, MessageName, Operation, server};
+use super::{Entry, Fate, Flaw, Message, MessageName, Operation};
 use crate::disks::Kept;
 use crate::workload::{Invocation, Options, Workload};
 
@@ -333,14 +333,13 @@ impl<'a> Names<'a> {
         let (src, dest) =
             ends.split_once(ARROW).ok_or_else(|| format!("`{ends}` must have the form \"n1 -> n2\""))?;
         let place = |name: &str| {
-            let service = services::NAMES.iter().position(|service| *service == name);
-            service.map_or_else(|| self.node(name), |service| Ok(self.options.nodes.len() + service))
+            self.options.servers().position(|server| server == name).map_or_else(|| self.node(name), Ok)
         };
         Ok((place(src)?, place(dest)?))
     }
 
     fn name(self, place: usize) -> &'a str {
-        server(&self.options.nodes, place)
+        self.options.server(place)
     }
 
     /// Writes an entry in JSON.

@@ -10,6 +10,8 @@ use super::{ValueKind, broadcast, lin_kv, txn};
 pub struct Options {
     /// The nodes, in the cluster's order.
     pub nodes: Vec<String>,
+    /// The names of the services that a plugin plays (`--service`).
+    pub fakes: Vec<String>,
     /// The number of client workers.
     pub concurrency: usize,
     /// Mean one-way latency between servers, in milliseconds.
@@ -100,6 +102,21 @@ impl Default for Flags {
 const MAX_COUNT: usize = 1_000_000;
 
 impl Options {
+    /// The nodes and the services, in the order in which a schedule numbers them.
+    pub fn servers(&self) -> impl Iterator<Item = &str> {
+        let fakes = self.fakes.iter().map(String::as_str);
+        self.nodes.iter().map(String::as_str).chain(glomers_services::NAMES).chain(fakes)
+    }
+
+    /// The name of the node or service with this number.
+    pub fn server(&self, place: usize) -> &str {
+        self.nodes
+            .get(place)
+            .map(String::as_str)
+            .or_else(|| self.servers().nth(place))
+            .expect("it has a number")
+    }
+
     /// The index of the node to which a worker sends its requests.
     pub fn node_of(&self, worker: usize) -> usize {
         worker % self.nodes.len()

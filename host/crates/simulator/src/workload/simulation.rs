@@ -25,6 +25,7 @@ pub(super) enum Answer {
 /// Maelstrom's default options, with three nodes and six workers.
 pub(super) fn options() -> Options {
     Options {
+        fakes: Vec::new(),
         nodes: ["n0", "n1", "n2"].map(str::to_owned).to_vec(),
         concurrency: 6,
         latency_ms: 0,

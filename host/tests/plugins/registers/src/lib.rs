@@ -7,8 +7,12 @@
 //! | `A`, `B` | correct |
 //! | `C` | panics on `crash` |
 //! | `F` | writes format 2, which the others do not read |
+//!
+//! With the setting `store`, it forwards the requests of `lin-kv` there. With `retry`, it wrongly repeats them once.
 
-use guest_sdk::{Context, Error, ErrorCode, Handler, Migrate, Node, Origin, Result};
+use std::time::Duration;
+
+use guest_sdk::{Context, Error, ErrorCode, Handler, Json, Migrate, Node, Origin, Result};
 use serde::{Deserialize, Serialize};
 
 static VERSION: [u8; 19] = *b"registers-version=A";
@@ -20,7 +24,7 @@ fn version() -> char {
 #[derive(Serialize, Deserialize)]
 struct Registers {}
 
-#[derive(Deserialize)]
+#[derive(Deserialize, Serialize)]
 #[serde(rename_all = "snake_case")]
 enum Request {
     Read {
@@ -52,12 +56,25 @@ enum Request {
     Audit,
     Version,
     Crash,
+    /// Panics after a sleep. Before that, it stores the sale if there is one.
+    CrashLater {
+        sale: Option<u64>,
+    },
+    Call {
+        dest: String,
+        body: Json,
+    },
 }
 
-#[derive(Serialize)]
+#[derive(Deserialize, Serialize)]
 #[serde(rename_all = "snake_case")]
 enum Response {
     Done,
+    WriteOk,
+    CasOk,
+    CallOk {
+        reply: Json,
+    },
     ReadOk {
         value: u64,
     },
@@ -86,6 +103,17 @@ impl Handler for Registers {
     }
 
     async fn handle(node: Node<Self>, request: Request, _: Origin) -> Result<Response> {
+        if let Some(store) = node.settings().get::<String>("store")?.filter(|store| store != node.id()) {
+            let mut reply = node.call(&store, &request).await;
+            if reply.is_err() && node.settings().get::<String>("retry")?.is_some() {
+                reply = node.call(&store, &request).await;
+            }
+            return match (reply?, request) {
+                (Response::Done, Request::Write { .. }) => Ok(Response::WriteOk),
+                (Response::Done, Request::Cas { .. }) => Ok(Response::CasOk),
+                (reply, _) => Ok(reply),
+            };
+        }
         let disk = node.disk();
         let read = |key| -> Result<u64> {
             disk.read(format!("key/{key}"))?.ok_or_else(|| Error::new(ErrorCode::KeyDoesNotExist, "no value"))
@@ -123,6 +151,17 @@ impl Handler for Registers {
             }
             Request::Version => return Ok(Response::VersionOk { letter: version() }),
             Request::Crash => assert!(version() != 'C', "this version is broken"),
+            Request::CrashLater { sale } => {
+                if let Some(id) = sale {
+                    disk.write(format!("sale/{id}"), &[id])?;
+                    disk.sync().await;
+                }
+                node.sleep(Duration::from_millis(1)).await;
+                panic!("too late");
+            }
+            Request::Call { dest, body } => {
+                return Ok(Response::CallOk { reply: node.call(&dest, &body).await? });
+            }
         }
         disk.sync().await;
         Ok(Response::Done)

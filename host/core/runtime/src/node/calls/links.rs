@@ -129,7 +129,7 @@ impl Calls {
 
     fn is_write(&self, open: &OpenCall) -> bool {
         match open.kind {
-            CallKind::KvWrite | CallKind::KvCas | CallKind::Sync => true,
+            CallKind::KvWrite | CallKind::KvCas | CallKind::Outside | CallKind::Sync => true,
             CallKind::Message => is_service(self.destination(open.identity())),
             CallKind::KvRead | CallKind::Timestamp => false,
         }

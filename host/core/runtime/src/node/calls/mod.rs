@@ -67,6 +67,8 @@ pub(super) enum Due {
 pub(super) enum CallKind {
     /// Any reply. The guest gets its whole body.
     Message,
+    /// A message to a service outside the cluster.
+    Outside,
     /// A `read_ok` reply. The guest gets its `value` field.
     KvRead,
     /// A `write_ok` reply.
@@ -407,7 +409,7 @@ impl CallKind {
             return Err(failure_of(body));
         }
         match self {
-            CallKind::Message => Ok(body),
+            CallKind::Message | CallKind::Outside => Ok(body),
             CallKind::KvRead => field_of(body, fields, "read_ok", "value"),
             CallKind::KvWrite => expect_kind(body, fields, "write_ok").map(|()| "null"),
             CallKind::KvCas => expect_kind(body, fields, "cas_ok").map(|()| "null"),

@@ -159,7 +159,8 @@ impl<E: Environment> Core<E> {
             return;
         };
         if self.gate.crashed_calls.contains(&digest)
-            || self.gate.drops_writes && matches!(kind, CallKind::KvWrite | CallKind::KvCas)
+            || self.gate.drops_writes
+                && matches!(kind, CallKind::KvWrite | CallKind::KvCas | CallKind::Outside)
         {
             self.outbox.rewind(mark);
         } else if let Some(withheld) = self.gate.withheld.as_mut().filter(|_| !self.gate.passes_calls) {

@@ -68,7 +68,9 @@ impl<E: Environment> Host for Core<E> {
     }
 
     fn call(&mut self, dest: &str, body: &str, timeout_ms: u32) -> Result<u64> {
-        self.request(dest, body, timeout_ms, CallKind::Message)
+        let kind =
+            if self.environment.is_outside_service(dest) { CallKind::Outside } else { CallKind::Message };
+        self.request(dest, body, timeout_ms, kind)
     }
 
     fn set_timer(&mut self, after_ms: u32) -> Result<u64> {

@@ -55,6 +55,10 @@ pub(super) struct Runner<E: Environment> {
     pub recording: Option<Box<Recording>>,
     pub standby: Standby<E>,
     observer: Option<Box<Observer<E>>>,
+    /// See [`Environment::contains_crashes`].
+    pub contains_crashes: bool,
+    /// How many crashes have failed only their requests.
+    pub undone_crashes: u64,
     /// Whether the node has received `init`.
     pub has_started: bool,
     /// When the node last stopped serving for a swap or a crash, on the environment's clock.
@@ -75,7 +79,9 @@ impl<E: Environment> Runner<E> {
         copy_method: CopyMethod,
     ) -> Result<Runner<E>, Trap> {
         core.memory_limit = limits.memory_bytes;
-        let is_recorded = matches!(copy_method, CopyMethod::Replay) && plugin.can_migrate();
+        let contains_crashes = core.environment.contains_crashes();
+        let is_recorded =
+            contains_crashes || matches!(copy_method, CopyMethod::Replay) && plugin.can_migrate();
         let guest = Guest::new(plugin, Recorder { core, tape: is_recorded.then(Box::default) }, limits)?;
         Ok(Runner {
             guest,
@@ -87,6 +93,8 @@ impl<E: Environment> Runner<E> {
             recording: is_recorded.then(|| Box::new(Recording::new(None, vec![Step::Init]))),
             standby: Standby::default(),
             observer: None,
+            contains_crashes,
+            undone_crashes: 0,
             has_started: false,
             paused_ns: u64::MAX,
             is_in_background: false,

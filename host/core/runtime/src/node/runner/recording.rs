@@ -1,5 +1,7 @@
 //! Records the events of an instance, and replays them to rebuild it after a trap.
 
+use std::collections::{BTreeSet, HashSet};
+use std::mem::take;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -7,13 +9,17 @@ use super::standby::{Replica, Standby};
 use super::startup::Step;
 use super::{CopyMethod, Runner};
 use crate::guest::{Guest, Plugin, Saved};
+use crate::node::calls::Wakeup;
 use crate::node::outbox::Mark;
-use crate::node::recorder::{MAX_BYTES, Recorder};
+use crate::node::recorder::{Import, Kind, MAX_BYTES, Recorder};
 use crate::node::{Environment, Event};
 
 /// Inspections do not count towards [`MAX_BYTES`], because a run must not depend on them. This limit includes
 /// them.
 const MAX_BYTES_WITH_INSPECTIONS: usize = 4 * MAX_BYTES;
+
+/// Outside a probation, a recording ends when its replay would keep the node from serving for longer than this.
+const MAX_UNDO_NS: u64 = 2_000_000_000;
 
 /// How an instance started, and its events since. The recorder's tape has the results of its imports.
 #[derive(Default)]
@@ -29,8 +35,8 @@ pub(in crate::node) struct Recording {
     pub inputs: usize,
     /// The memory of the events and the tape, without inspections.
     pub input_bytes: usize,
-    /// The time that the guest has spent on the events during its probation, which estimates the time of a
-    /// replay. It is zero in a simulation.
+    /// The time that the guest has spent on the events, which estimates the time of a replay.
+    /// It is measured only while a crash could cause one, and is zero in a simulation.
     pub work_ns: u64,
     /// The size of the tape after the last event.
     tape_bytes: usize,
@@ -70,12 +76,53 @@ impl<E: Environment> Runner<E> {
         }
     }
 
-    /// Stops recording, unless the node needs the recording to survive a failed `save`.
+    /// Stops recording, unless the node needs the recording to survive a failed `save` or to undo a crash.
     pub fn release_recording(&mut self) {
-        match self.copy_method {
-            CopyMethod::Replay => self.standby = Standby::default(),
-            CopyMethod::InProcess | CopyMethod::Subprocess(_) => self.stop_recording(),
+        let is_short = self.recording.as_ref().is_some_and(|recording| recording.work_ns < MAX_UNDO_NS);
+        if matches!(self.copy_method, CopyMethod::Replay) || self.contains_crashes && is_short {
+            self.standby = Standby::default();
+        } else {
+            self.stop_recording();
         }
+    }
+
+    /// Removes these events from the recording, and withdraws the calls, timers and jobs that they have begun. A
+    /// replay then shows whether another event depended on them. Returns false and changes nothing if they have
+    /// done more than read and wait.
+    pub fn forget(&mut self, events: &BTreeSet<usize>) -> bool {
+        let (Some(recording), Recorder { core, tape: Some(tape) }) = (&mut self.recording, self.guest.host())
+        else {
+            return false;
+        };
+        let own = || events.iter().flat_map(|index| &tape.imports[recording.imports[*index].clone()]);
+        let begun: HashSet<_> = own().filter_map(Import::wakeup).collect();
+        let is_lasting = |import: &Import| match import.kind {
+            Kind::WAKEUP_MARK => false,
+            Kind::CancelTimer(timer) => !begun.contains(&Wakeup::Timer(timer)),
+            kind => !matches!(kind, Kind::ReadClock | Kind::Read | Kind::Query | Kind::SetTimer),
+        };
+        if own().any(is_lasting) {
+            return false;
+        }
+        for wakeup in begun {
+            match wakeup {
+                Wakeup::Call(call) => core.calls.withdraw(call),
+                Wakeup::Timer(id) => {
+                    core.calls.cancel_timer(id);
+                    core.calls.jobs.open.remove(&id);
+                }
+            }
+        }
+        let later = tape.imports.split_off(recording.imports[0].start);
+        let (start, ranges) = (tape.commit().end, take(&mut recording.imports));
+        for (index, (event, range)) in take(&mut recording.events).into_iter().zip(ranges).enumerate() {
+            if !events.contains(&index) {
+                tape.imports.extend_from_slice(&later[range.start - start..range.end - start]);
+                recording.imports.push(tape.commit());
+                recording.events.push(event);
+            }
+        }
+        true
     }
 
     fn stop_recording(&mut self) {

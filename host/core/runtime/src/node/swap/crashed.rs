@@ -110,8 +110,9 @@ impl<'a> Causes<'a> {
     }
 
     fn confirms_write(&self, outcome: &Event<'_>) -> bool {
+        let is_outside = self.import(outcome).is_some_and(|import| import.kind == Kind::OutsideCall);
         self.effect(outcome).is_some()
-            && matches!(outcome, Event::Reply { outcome: Ok(body), .. } if body == "null")
+            && matches!(outcome, Event::Reply { outcome: Ok(body), .. } if is_outside || body == "null")
     }
 
     fn of(&self, event: &Event<'_>) -> Option<(usize, &Import)> {
@@ -193,6 +194,16 @@ pub fn stop_task<E: Environment>(
         _ => Risk::None,
     };
     Some(CrashedTask { event, timers, calls, outcomes: Vec::new(), request, is_of_client, risk, has_changed })
+}
+
+/// The request whose handler waits for `event`, and the indices of the recorded events that it has caused.
+pub fn handler_of<E: Environment>(
+    runner: &mut Runner<E>,
+    event: &Event<'_>,
+) -> Option<(u64, BTreeSet<usize>)> {
+    let causes = causes(runner)?;
+    let root = *causes.ancestors(event).last()?;
+    Some((causes.events[root].request()?, causes.with_descendants([root].into())))
 }
 
 /// Whether dropping these tasks, and the handlers of these requests, could leave a half-finished update

@@ -100,10 +100,7 @@ impl FileDisk {
         let folder = data.join(file_name(node));
         let file = folder.join(FILE);
         let cannot = |error: &dyn std::fmt::Display| format!("cannot open {}: {error}", file.display());
-        // Handle SIGXFSZ, so that exceeding the file size limit makes `write` fail instead of killing the
-        // process.
-        signal_hook::flag::register(signal_hook::consts::SIGXFSZ, Arc::default())
-            .map_err(|error| cannot(&error))?;
+        super::survive_file_size_limit().map_err(|error| cannot(&error))?;
         fs::create_dir_all(&folder).map_err(|error| cannot(&error))?;
         let database = open_when_free(&file).map_err(|error| match error {
             DatabaseError::DatabaseAlreadyOpen => {
@@ -194,6 +191,17 @@ cannot(&format!("another process is running this node; stop {process}, or choose
         Some(done.map_err(|error| {
             self.loss().unwrap_or_else(|| format!("cannot write {file}: {error}; {advice}"))
         }))
+    }
+
+    /// Waits until all writes are durable, and forgets the open syncs. Returns false if the disk has failed.
+    pub(super) fn flush(&mut self) -> bool {
+        self.sync(0);
+        while !self.has_failed && !self.outstanding.is_empty() {
+            if self.take_done().is_none() {
+                thread::sleep(Duration::from_millis(1));
+            }
+        }
+        !self.has_failed
     }
 
     fn enqueue(&mut self, work: Work) {

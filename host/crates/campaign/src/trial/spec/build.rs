@@ -21,7 +21,7 @@ use glomers_simulator::{Test, workload};
 
 use super::invariants::invariant;
 use super::{Concurrency, LivenessMode, TestSpec};
-use crate::subject::Subject;
+use crate::subject::{Capabilities, Subject};
 use crate::trial::Trial;
 use crate::trial::declared::declared_settings;
 use crate::trial::swarm::{Parts, Swarm};
@@ -47,6 +47,11 @@ impl TestSpec {
             !self.mixes_versions() || test.variation.versions != Default::default(),
             "--node-plugin and --nemesis upgrade=FILE need --plugin and virtual time"
         );
+        let Capabilities { virtual_time, swaps, .. } = subject.capabilities();
+        ensure!(
+            self.service.is_empty() || virtual_time && swaps,
+            "--service needs --plugin and virtual time"
+        );
         test.strategies = self.strategies_for(&*subject)?;
         let is_varied = self.strategies.is_some() || !self.vary.is_empty();
         let parts = self.swarm.or(is_varied.then_some(Parts::NONE));
@@ -66,8 +71,11 @@ impl TestSpec {
             Concurrency::Workers(count) => count,
             Concurrency::PerNode(count) => count.saturating_mul(nodes.len()),
         };
+        let fakes = Vec::from_iter(self.service.iter().map(|(name, _)| name.clone()));
+        services::check_outside(&fakes, &nodes).map_err(anyhow::Error::msg)?;
         let mut options = workload::Options {
             nodes,
+            fakes,
             concurrency,
             latency_ms: self.latency,
             flags: self.workload_flags.clone(),

@@ -79,6 +79,12 @@ pub struct TestOptions {
     #[arg(long, value_name = "NODE=PLUGIN", value_parser = node_plugin, help_heading = "Cluster")]
     pub node_plugin: Vec<(String, String)>,
 
+    /// Let a plugin play the service NAME, such as `payments=./fake`. Can be repeated.
+    ///
+    /// It stands in for `host serve --service`. `--nemesis service` makes calls to it fail.
+    #[arg(long, value_name = "NAME=PLUGIN", value_parser = fake, help_heading = "Cluster")]
+    pub service: Vec<(String, String)>,
+
     /// Start the timers of all nodes when the load starts.
     ///
     /// By default, a plugin's timers wait for its first message, as they do under Maelstrom. `host hunt`
@@ -511,6 +517,19 @@ fn node_plugin(text: &str) -> Result<(String, String), String> {
         .ok()
         .filter(|(node, plugin)| !node.is_empty() && !plugin.is_empty())
         .ok_or_else(|| "must have the form NODE=PLUGIN, such as n2=v1.wasm".to_owned())
+}
+
+fn fake(text: &str) -> Result<(String, String), String> {
+    let parsed = setting(text)
+        .ok()
+        .filter(|(name, plugin)| glomers_protocol::file_name(name) == *name && !plugin.is_empty());
+    match parsed.ok_or("must have the form NAME=PLUGIN, such as payments=./fake")? {
+        (_, plugin) if plugin.starts_with("nats:") || plugin.contains("://") => {
+            Err("a test cannot call a real address; pass a plugin that plays the service, such as ./fake"
+                .to_owned())
+        }
+        fake => Ok(fake),
+    }
 }
 
 fn links() -> impl TypedValueParser<Value = LinkMode> {

@@ -17,7 +17,7 @@ use super::counts::{Counts, total};
 use super::{add_of, scalars};
 use crate::Run;
 use crate::journal::{Happening, MessageId};
-use crate::schedule::{Entry, server};
+use crate::schedule::Entry;
 
 const SERVICE: &str = "seq-kv";
 
@@ -268,9 +268,10 @@ impl Choices for Behind {
 /// Sends the run's requests to a new `seq-kv`, to learn what each key held at the time.
 fn replay<'r>(nodes: &'r [String], run: &'r Run) -> Vec<Reply<'r>> {
     let behind = run.decided.iter().filter_map(|entry| match entry {
-        Entry::Message(message) if message.fate.versions_back > 0 => {
-            Some(((server(nodes, message.name.dest as usize), message.name.nth), message.fate.versions_back))
-        }
+        Entry::Message(message) if message.fate.versions_back > 0 => Some((
+            (nodes.get(message.name.dest as usize)?.as_str(), message.name.nth),
+            message.fate.versions_back,
+        )),
         _ => None,
     });
     let behind: FxHashMap<(&str, u32), u64> = behind.collect();

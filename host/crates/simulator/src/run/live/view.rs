@@ -90,7 +90,7 @@ impl Live<'_> {
         let (moments, (activity, failures)) = (self.new_moments(with_moments), self.new_activity());
         let Live { run, cursor, .. } = self;
         let mut logs = Vec::new();
-        cursor.logs.resize(run.nodes.all.len(), 0);
+        cursor.logs.resize(run.nodes.all.len() + run.test.options.fakes.len(), 0);
         for (node, seen) in cursor.logs.iter_mut().enumerate() {
             logs.extend(unseen(run.nodes.cluster.log(node), seen));
         }
@@ -102,7 +102,7 @@ impl Live<'_> {
         let offences = unseen(run.incidents.offences.all(), &mut cursor.offences);
         let breaches = unseen(&run.inside.breaches, &mut cursor.breaches);
         let mut deaths = unseen(&run.incidents.crashes, &mut cursor.crashes);
-        deaths.retain(|it| self.run.world.network.node(&it.node).is_some_and(|node| self.has_crashed(node)));
+        deaths.retain(|it| self.run.world.network.node(&it.node).is_none_or(|node| self.has_crashed(node)));
         News { logs, moments, swaps, passed_checks, resets, failures, offences, deaths, breaches, activity }
     }
 

@@ -55,6 +55,7 @@ pub struct Forecast {
     pub callers: BTreeSet<String>,
     /// The destinations of the calls that have timed out.
     unanswered: BTreeSet<String>,
+    has_called_outside: bool,
     pub keeps_timers: bool,
     pub has_trapped: bool,
     pub step: u32,
@@ -87,7 +88,7 @@ impl Forecast {
 
     /// Whether a task has stopped at a call to a service, which would have replied.
     pub fn has_called_service(&self) -> bool {
-        self.unanswered.iter().any(|name| is_service(name))
+        self.has_called_outside || self.unanswered.iter().any(|name| is_service(name))
     }
 
     /// Describes, for the log, the work that this forecast could not observe.
@@ -137,7 +138,9 @@ impl Forecast {
                 Due::TimedOut(call, identity) => {
                     let reply = core.replies.answer(call, identity.digest).filter(|_| core.uses_replies);
                     reply.unwrap_or_else(|| {
-                        self.unanswered.insert(core.calls.destination(identity).to_owned());
+                        let name = core.calls.destination(identity);
+                        self.has_called_outside |= core.environment.is_outside_service(name);
+                        self.unanswered.insert(name.to_owned());
                         Event::timeout(call)
                     })
                 }

@@ -3,7 +3,7 @@
 use glomers_protocol::is_client;
 
 use super::remains::WAIT_AFTER_CRASH_NS;
-use super::{degraded, probation, rollback};
+use super::{contained, degraded, probation, rollback};
 use crate::guest::{Level, Plugin, Trap};
 use crate::node::runner::Runner;
 use crate::node::runner::copies::Instance;
@@ -11,7 +11,8 @@ use crate::node::swap::state::{Input, Swap, Trapped};
 use crate::node::swap::{crashed, saving};
 use crate::node::{Environment, Event};
 
-/// Handles a trap. An error means that the node must end, as it does without a probation.
+/// Handles a trap. An error means that the node must end, as it does without a probation, unless it
+/// contains crashes.
 pub fn recover<E: Environment>(
     swap: &mut Swap,
     runner: &mut Runner<E>,
@@ -19,6 +20,9 @@ pub fn recover<E: Environment>(
     Trapped { mark, trap, event }: Trapped,
 ) -> Result<(), Trap> {
     let undone = runner.undo_event(mark);
+    if runner.contains_crashes && undone.is_ok() && swap.probation.is_none() && swap.recovery.is_none() {
+        return contained::undo(runner, trap, &event);
+    }
     let (Some(probation), Ok(())) = (&mut swap.probation, undone) else { return Err(trap) };
     let was_retried = probation.retried.take().is_some();
     runner.begin_pause();
@@ -30,6 +34,10 @@ pub fn recover<E: Environment>(
     let (earlier, previous) = probation.fallbacks.split_at(probation.fallbacks.len() - 1);
     for version in if was_retried { earlier } else { previous } {
         is_old = is_old && crashes_too(runner, version, &event)?;
+    }
+    if is_old && runner.contains_crashes && event.wakeup().is_none() && (was_retried || earlier.is_empty()) {
+        contained::fail(runner, event.request(), &trap);
+        return Ok(());
     }
     if is_old && !was_retried {
         // A guest that does not know of its probation survives an exception, if its SDK can.

@@ -26,9 +26,9 @@ pub fn apply_to_guest<E: Environment>(swap: &mut Swap, runner: &mut Runner<E>) {
 }
 
 /// Tells the guest whether it must trap on uncaught exceptions that it would otherwise survive.
-pub(super) fn update_guest_flag<E: Environment>(swap: &Swap, runner: &mut Runner<E>) {
-    let is_on =
-        swap.probation.as_ref().is_some_and(|it| it.old_crashes < MAX_OLD_CRASHES && it.retried.is_none());
+pub fn update_guest_flag<E: Environment>(swap: &Swap, runner: &mut Runner<E>) {
+    let is_on = runner.contains_crashes
+        || swap.probation.as_ref().is_some_and(|it| it.old_crashes < MAX_OLD_CRASHES && it.retried.is_none());
     // A trap can be ignored here: the next event then traps too, and the node handles that.
     if runner.guest.set_probation(is_on).is_ok() {
         runner.record(Event::Probation(is_on));

@@ -1,0 +1,83 @@
+//! Makes a crash fail only its request, on a node that [contains crashes](Environment::contains_crashes).
+//!
+//! An instance is unusable after a trap, so the node rebuilds it from the recording, as if the request had never
+//! arrived. That is slow, and the recording soon ends, so a driver can first try a request in a copy.
+
+use glomers_protocol::{Envelope, ErrorCode};
+
+use crate::guest::{Level, Trap};
+use crate::node::calls::CallKind;
+use crate::node::runner::Runner;
+use crate::node::runner::copies::{Instance, NoCopy};
+use crate::node::swap::crashed;
+use crate::node::{Environment, Event};
+
+/// How many of a handler's syncs a trial completes.
+const MAX_SYNCS: usize = 16;
+
+/// Rebuilds the instance without the event that has trapped, and without the earlier events of the same handler.
+/// If that is impossible, the node must end.
+pub(super) fn undo<E: Environment>(
+    runner: &mut Runner<E>,
+    trap: Trap,
+    event: &Event<'_>,
+) -> Result<(), Trap> {
+    let request = match event {
+        Event::Message { request, .. } => *request,
+        _ => match crashed::handler_of(runner, event) {
+            Some((request, events)) if runner.forget(&events) => Some(request),
+            _ => return Err(trap),
+        },
+    };
+    runner.begin_pause();
+    if runner.replay().is_err() {
+        return Err(trap);
+    }
+    fail(runner, request, &trap);
+    runner.log_pause(runner.paused_ns, "to undo the crash");
+    Ok(())
+}
+
+/// Replies to a request whose crash has left no trace in the guest.
+pub(super) fn fail<E: Environment>(runner: &mut Runner<E>, request: Option<u64>, trap: &Trap) {
+    runner.undone_crashes += 1;
+    runner.log(Level::Error, &format!("the plugin crashed on a message, which was undone: {}", trap.reason));
+    // A client can repeat its request at any rate.
+    if runner.undone_crashes.is_power_of_two() {
+        trap.frames.iter().for_each(|frame| runner.log(Level::Error, &format!("    at {frame}")));
+    }
+    request.into_iter().for_each(|it| runner.core().fail_request(it, ErrorCode::CRASH, &trap.reason));
+}
+
+/// Tries a message in a copy of the guest. If that crashes, this fails the request and returns true.
+pub fn fails_in_copy<E: Environment>(runner: &mut Runner<E>, now_ns: u64, message: &Envelope<'_>) -> bool {
+    let (Envelope { src, body, fields, .. }, limit) = (message, runner.guest.limits().event_timeout);
+    let handle = |copy: &mut Instance<E>| -> Result<(), Trap> {
+        let core = &mut copy.host().core;
+        let (newest, request) =
+            (core.calls.newest_call(), core.open_request(src, fields.msg_id.clone(), now_ns));
+        Event::Message { src: src.clone(), request, body: (*body).into() }.deliver(copy)?;
+        for _ in 0..MAX_SYNCS {
+            let calls = &mut copy.host().core.calls;
+            let is_sync = |call: &u64| matches!(calls.get(*call), Some((CallKind::Sync, _)));
+            let Some(sync) = (newest + 1..=calls.newest_call()).find(is_sync) else { break };
+            calls.withdraw(sync);
+            Event::Synced(sync).deliver(copy)?;
+        }
+        Ok(())
+    };
+    runner.forget_failures();
+    let world = runner.core().present();
+    let trap = match runner
+        .with_running_copy(world, |copy| copy.within(limit, handle).err().map(|it| (it.reason, it.frames)))
+    {
+        Ok(Some((reason, frames))) => Trap { reason, frames, cause: None },
+        Err(NoCopy::Ended) if runner.failure().is_none() => {
+            Trap::new(format!("the plugin used more than {limit:?} of CPU time (--event-timeout)"))
+        }
+        Ok(None) | Err(_) => return false,
+    };
+    let request = runner.core().open_request(src, fields.msg_id.clone(), now_ns);
+    fail(runner, request, &trap);
+    true
+}
