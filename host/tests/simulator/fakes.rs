@@ -3,7 +3,7 @@
 use glomers_test_support::runs::test;
 use serde_json::json;
 
-use super::service_failures::{completions, replay};
+use super::service_failures::{completions, hunt, replay};
 
 const FLAGS: &str = "-w lin-kv --nodes n1,n2 --concurrency 2n --service store=registers --set store=store";
 
@@ -26,11 +26,10 @@ fn each_failure_of_a_call_to_a_fake_has_its_effect() {
 
 #[test]
 fn a_retry_is_caught_and_a_correct_caller_passes() {
-    let flags = format!(
-        "--plugin registers {FLAGS} --seed 1 --rate 100 --time-limit 20 --nemesis-interval 2 --no-report"
-    );
-    for (more, status) in [("service,kill,duplicate", 0), ("service --set retry=yes", 1)] {
-        let run = test(&format!("{flags} --nemesis {more}"));
+    for (more, status) in
+        [("service,kill,duplicate --runs 20", 0), ("service --set retry=yes --runs 2000", 1)]
+    {
+        let run = hunt(&format!("--plugin registers {FLAGS} --seed 1 --no-report --nemesis {more}"));
         assert_eq!(run.status(), status, "{}{}", run.stdout(), run.stderr());
     }
 }

@@ -21,7 +21,7 @@ const MISTAKES: [(&str, &str, &str); 3] = [
     ("report-abort", "report-crash", "takes effect, but fails with error 13"),
 ];
 
-fn hunt(flags: &str) -> Finished {
+pub fn hunt(flags: &str) -> Finished {
     let store = tempfile::tempdir().unwrap();
     let mut command = Command::new(host_executable());
     command.args(format!("hunt --for 1h {flags}").split_whitespace());

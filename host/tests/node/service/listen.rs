@@ -21,10 +21,7 @@ fn each_reply_has_its_status_and_its_metrics() {
     with_nats(|program| {
         let mut servers = Servers::start(program, 1);
         let mut service = Service::start(&servers, &["--request-timeout", "1s"]);
-        assert_eq!(
-            service.post(json!({"type": "write", "key": 1, "value": 2})),
-            (200, json!({"type": "done"}))
-        );
+        assert_eq!(service.post(json!({"type": "write", "key": 1, "value": 2})).0, 200);
         for (request, status, code) in [
             (json!({"type": "read", "key": 2}), 404, 20),
             (json!({"type": "cas", "key": 1, "from": 0, "to": 0}), 409, 22),

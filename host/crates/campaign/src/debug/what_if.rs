@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use glomers_search::shrink::Candidate;
-use glomers_services as services;
+
 use glomers_simulator::Test;
 use glomers_simulator::journal::{Happening, MessageId};
 use glomers_simulator::nemesis::{FaultAction, FaultEpisode, Targets};
@@ -150,7 +150,7 @@ fn change(
     message: MessageId,
     alter: impl FnOnce(&mut Fate, u64),
 ) -> Result<(), String> {
-    let name = name(track, message)?;
+    let name = name(track, run, message)?;
     let known = entries.iter().position(|entry| matches!(entry, Entry::Message(known) if known.name == name));
     let mut fate = match known.map(|place| entries.swap_remove(place)) {
         Some(Entry::Message(known)) => known.fate,
@@ -164,14 +164,10 @@ fn change(
 
 /// Returns the name by which a schedule identifies a message: its sender, its receiver, and its sequence
 /// number on that link.
-fn name(track: &Track, message: MessageId) -> Result<MessageName, String> {
+fn name(track: &Track, run: &Candidate, message: MessageId) -> Result<MessageName, String> {
     let messages = &track.recording.messages;
     let (src, dest, _) = track.ends(message).ok_or_else(|| format!("there is no message #{message}"))?;
-    let place = |name: &str| {
-        let node = track.nodes().iter().position(|node| node == name);
-        let service = || services::NAMES.iter().position(|service| *service == name);
-        node.or_else(|| Some(track.nodes().len() + service()?))
-    };
+    let place = |name: &str| run.test.options.servers().position(|server| server == name);
     let (Some(from), Some(to)) = (place(src), place(dest)) else {
         return Err(format!(
             "#{message} is from {src} to {dest}, and network faults do not apply to client messages"

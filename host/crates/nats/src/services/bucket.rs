@@ -309,7 +309,8 @@ impl Bucket {
     /// Reads a key from any replica. Returns `None` if the replica does not reply in time.
     pub async fn read(&self, key: &str, has_id: bool) -> Result<Option<KeyView>, Failure> {
         let (answer, answered) = oneshot::channel();
-        let (number, began, timeout) = (self.reads().open(answer), Instant::now(), self.timeout());
+        let (began, timeout) = (Instant::now(), self.timeout());
+        let number = self.reads().open(answer);
         // The second key gives the reply a log position even if the first does not exist.
         let keys = [key, if has_id { ID } else { MARK }, FORMATS].map(|key| self.subject(key));
         let request = json!({"multi_last": keys, "batch": keys.len()}).to_string();
