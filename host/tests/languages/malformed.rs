@@ -21,7 +21,7 @@ fn malformed_requests_change_nothing(language: &Language) {
         let (mut node, client) = (Process::start(&mut command), Client::connect(&servers));
         node.expect_logged("serving");
         // The first has the shape of a good request.
-        let amounts = [json!(-1), json!("7"), json!(null), json!([7]), json!({"n": 7})];
+        let amounts = [json!(-1), json!("seven"), json!(null), json!([7]), json!({"n": 7})];
         for count in 1..=1000 {
             let good = client.call("n1", json!({"type": "add", "n": 2}));
             let state = (good["count"].as_u64(), good["total"].as_u64());

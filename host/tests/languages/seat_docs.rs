@@ -6,7 +6,7 @@ use std::net::TcpListener;
 use glomers_test_support::process::eventually;
 use glomers_test_support::root;
 use glomers_test_support::terminal::Terminal;
-use glomers_test_support::tools::{with_language, with_nats};
+use glomers_test_support::tools::{with_language, with_nats, with_program};
 
 use crate::support::PATIENCE;
 use crate::swap_docs::{blocks, matches};
@@ -76,5 +76,9 @@ fn follow() {
 #[test]
 #[ignore = "suite: guide js python"]
 fn the_chapter_can_be_followed() {
-    with_language("js", |_| with_language("python", |_| with_nats(|_| follow())));
+    with_language("js", |_| {
+        with_language("python", |_| {
+            with_nats(|_| with_program("curl", &["--version"], "install curl", follow))
+        })
+    });
 }

@@ -25,6 +25,7 @@ fn each_failure_of_a_call_to_a_fake_has_its_effect() {
 }
 
 #[test]
+#[ignore = "suite: long-runs"]
 fn a_retry_is_caught_and_a_correct_caller_passes() {
     for (more, status) in
         [("service,kill,duplicate --runs 20", 0), ("service --set retry=yes --runs 2000", 1)]
