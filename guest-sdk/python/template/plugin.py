@@ -30,9 +30,10 @@ def start() -> None:
 # Add one coroutine for each message type. It can await calls, timers and the key-value services.
 @node.handler("echo")
 async def echo(message: Message) -> dict[str, Any]:
+    value = message.body["echo"]
     state.heard += 1
     sometimes(state.heard > 1, "a node hears more than one echo")
-    return {"type": "echo_ok", "echo": message.body["echo"]}
+    return {"type": "echo_ok", "echo": value}
 
 
 @node.handler("count")

@@ -63,6 +63,7 @@ fn measure(name: &str, count: usize, concurrency: usize, system: impl System) {
     }
     let history = history(count, concurrency, system);
     let options = Options {
+        fakes: Vec::new(),
         nodes: (1..=5).map(|node| format!("n{node}")).collect(),
         concurrency: 10,
         latency_ms: 0,

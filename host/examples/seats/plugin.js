@@ -11,7 +11,10 @@ node.on('sell', async ({ body: { seat, buyer } }) => {
   await disk.sync();
   if (owner !== buyer) throw new RpcError(ErrorCode.PRECONDITION_FAILED, 'the seat is sold');
   if (!disk.read(`paid/${seat}`)) {
-    await node.call('payments', { type: 'charge', seat, buyer, key: `seat/${seat}` });
+    await node.call('payments', { type: 'charge', seat, buyer, key: `seat/${seat}` }).catch((error) => {
+      // The call's own code could claim that the request has had no effect.
+      throw new RpcError(ErrorCode.CRASH, `the seat is held, but may not be paid: ${error.message}`);
+    });
     disk.write(`paid/${seat}`, true);
   }
   return { type: 'sell_ok' };

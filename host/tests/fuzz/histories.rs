@@ -32,8 +32,13 @@ fn a_history_survives_writing_and_reading() {
 
 #[test]
 fn every_checker_has_a_verdict_on_every_history() {
-    let options =
-        Options { nodes: vec!["n1".to_owned()], concurrency: 2, latency_ms: 0, flags: Flags::default() };
+    let options = Options {
+        fakes: Vec::new(),
+        nodes: vec!["n1".to_owned()],
+        concurrency: 2,
+        latency_ms: 0,
+        flags: Flags::default(),
+    };
     let judged = (damaged("histories"), produce::<u8>()).map_gen(|(input, checker)| {
         let checker = &catalog::ALL[usize::from(checker) % catalog::ALL.len()];
         (input, checker.name)

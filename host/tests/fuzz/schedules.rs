@@ -23,6 +23,7 @@ use super::damage::{Input, damaged};
 fn trial() -> Trial {
     let latency = Latency { mean_ms: 5, ..Latency::default() };
     let options = Options {
+        fakes: Vec::new(),
         nodes: ["n1", "n2", "n3"].map(str::to_owned).into(),
         concurrency: 6,
         latency_ms: latency.mean_ms,

@@ -97,7 +97,7 @@ fn unittest_runs_without_the_host() {
         ("__import__('time').sleep(1)", "asyncio.sleep"),
         ("__import__('glomers').always(False, 'order')", "broken assertion: order"),
     ];
-    check_unit_test("python", "python3 -m unittest", ("plugin.py", "state.heard += 1"), &mistakes);
+    check_unit_test("python", "python3 -m unittest", ("plugin.py", "value = message"), &mistakes);
 }
 
 #[test]

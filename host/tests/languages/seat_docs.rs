@@ -62,6 +62,10 @@ fn follow() {
     );
     assert!(!fs::read_to_string(place.path().join("bank.log")).unwrap().contains("charged once"));
 
+    let shell =
+        r#"echo 'call n1 sell seat=1 buyer=a' | host shell --plugin ./seats --service payments=./payments"#;
+    terminal.run(shell).assert_status(0).assert_shows(&["sell_ok"]);
+
     let plugin = place.path().join("seats/plugin.js");
     let (source, hunt) =
         (fs::read_to_string(&plugin).unwrap(), page.lines().find(|it| it.starts_with("host hunt")));

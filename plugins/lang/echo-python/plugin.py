@@ -15,5 +15,6 @@ state = node.state(State())
 
 @node.handler("echo")
 async def echo(message: Message) -> dict:
+    value = message.body["echo"]
     state.heard += 1
-    return {"type": "echo_ok", "echo": message.body["echo"]}
+    return {"type": "echo_ok", "echo": value}

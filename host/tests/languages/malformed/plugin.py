@@ -17,7 +17,7 @@ state = node.state(State())
 @node.handler("add")
 async def add(message: Message) -> dict:
     state.count += 1
-    if message.body["n"] < 0:
+    if message.body.get("n") < 0:
         raise ValueError("no amount")
     state.total += message.body["n"]
     return {"type": "add_ok", **asdict(state)}

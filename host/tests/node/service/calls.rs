@@ -61,6 +61,7 @@ fn a_call_over_http_is_sent_once_and_gets_error_11_only_if_it_was_not() {
             ("200 OK\r\nContent-Length: 9\r\n\r\n{}", "code", json!(13)),
             ("402 Payment Required\r\n\r\n{\"reason\":1}", "code", json!(1402)),
             ("409 Conflict\r\n\r\n{\"type\":\"error\",\"code\":22}", "code", json!(22)),
+            ("200 OK\r\n\r\n{\"type\":\"error\",\"code\":\"no\"}", "code", json!(13)),
             ("503 Busy\r\n\r\n{\"type\":\"error\",\"code\":11}", "code", json!(14)),
             (&redirect, "code", json!(1307)),
         ] {

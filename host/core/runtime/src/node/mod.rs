@@ -448,7 +448,10 @@ impl<E: Environment> Node<E> {
 
     /// Ends the node. The event that began at `mark` has no effects, and every open request gets error 13.
     fn die(&mut self, mark: Mark, trap: Trap) -> Trap {
-        self.core().fail_pending(mark, &trap.reason);
+        // The reason may quote the data of another client.
+        let reason =
+            if self.runner.contains_crashes { "the plugin crashed before it replied" } else { &trap.reason };
+        self.core().fail_pending(mark, reason);
         // Requests that were queued before `init` or during a swap get the error too.
         let early = match &mut self.phase {
             Phase::Waiting(inbox) => std::mem::take(inbox),
@@ -458,7 +461,7 @@ impl<E: Environment> Node<E> {
         for QueuedMessage { src, body, arrived_ns } in early.into_iter().chain(held) {
             core.open_request(&src, Body::scan(&body).ok().and_then(|fields| fields.msg_id), arrived_ns);
         }
-        core.fail_pending(core.outbox.mark(), &trap.reason);
+        core.fail_pending(core.outbox.mark(), reason);
         trap
     }
 

@@ -22,6 +22,9 @@ const TICK_INTERVAL: Duration = Duration::from_millis(20);
 /// The descriptors to examine on a system that cannot list them.
 const USUAL_DESCRIPTORS: RawFd = 1024;
 
+/// Set in every copy.
+static IS_COPY: OnceLock<()> = OnceLock::new();
+
 /// In a background copy, its parent and the tick of its guests.
 static BACKGROUND: OnceLock<(Pid, Tick)> = OnceLock::new();
 
@@ -34,6 +37,7 @@ pub(super) fn detach(parent: Pid, own: &impl AsRawFd) -> io::Result<()> {
         let _ = fs::write("/proc/self/oom_score_adj", "1000");
     }
     exit_if_orphaned(parent);
+    IS_COPY.get_or_init(|| ());
     for signal in [libc::SIGHUP, libc::SIGINT, libc::SIGTERM, libc::SIGUSR2] {
         // SAFETY: these signals can be ignored.
         unsafe { libc::signal(signal, libc::SIG_IGN) };
@@ -81,6 +85,11 @@ pub(super) fn run_in_background(parent: Pid, log: Option<&File>, tick: Tick) -> 
         TICK_INTERVAL,
     );
     Ok(())
+}
+
+/// Whether this process is a copy, and so must not create the node's disk.
+pub(super) fn is_copy() -> bool {
+    IS_COPY.get().is_some()
 }
 
 /// Whether this process runs beside its node, and so must not open the node's disk.

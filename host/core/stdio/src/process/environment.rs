@@ -178,11 +178,11 @@ impl Environment for Process {
                 None if self.outside_services.is_some() => {
                     return Err("its plugin uses one, so start it with --data DIR".to_owned());
                 }
-                // Opening the file would lock the node out. If it exists, the node must make this check itself.
-                _ if copy::is_in_background() => match directory {
-                    Some(directory) if has_disk(directory, node) => signal_hook::low_level::exit(1),
-                    _ => NodeDisk::Memory(Memory::new(*limits)),
-                },
+                _ if copy::is_copy() && !directory.as_ref().is_some_and(|it| has_disk(it, node)) => {
+                    NodeDisk::Memory(Memory::new(*limits))
+                }
+                // Opening the file would lock the node out, so the node must make this check itself.
+                _ if copy::is_in_background() => signal_hook::low_level::exit(1),
                 Some(directory) => {
                     let state = if has_disk(directory, node) {
                         "holds data from an earlier run"

@@ -159,6 +159,9 @@ impl Shell {
         }
         (spec.shell, spec.start_timers, spec.build) = (true, true, Vec::new());
         spec.protocol_violations.get_or_insert_default();
+        for (_, plugin) in &mut spec.service {
+            *plugin = loader.find_plugin(plugin)?.display().to_string();
+        }
         let workload = loader.workload(&spec.workload, spec.setup().limits)?;
         let nodes = spec.test(workload.clone(), Seed(0))?.options.nodes;
         Ok(Shell { request, workload, nodes, scratch: scratch.to_owned() })

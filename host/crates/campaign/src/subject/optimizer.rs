@@ -197,8 +197,13 @@ mod tests {
             wat::parse_str(r#"(module (memory (export "memory") 1) (func (export "_start")))"#).unwrap();
         let program = Executable::command(&Cache::at(directory.path(), u64::MAX), &wasm).unwrap();
         program.pending_upgrade().unwrap().record(earlier);
-        let options =
-            Options { nodes: vec!["n0".to_owned()], concurrency: 1, latency_ms: 0, flags: Flags::default() };
+        let options = Options {
+            fakes: Vec::new(),
+            nodes: vec!["n0".to_owned()],
+            concurrency: 1,
+            latency_ms: 0,
+            flags: Flags::default(),
+        };
         let test = Test {
             time_limit_ns: 1_000 * SAMPLE_NS,
             ..Test::plain(Definition::named("echo").unwrap(), options)

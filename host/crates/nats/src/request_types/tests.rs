@@ -108,7 +108,7 @@ fn memory_is_bounded_and_a_type_in_use_is_kept() {
     }
     assert_eq!(node.findings().0, 1);
     let tracked = &mut node.health.request_types;
-    (0..=MAX_OPEN).for_each(|id| tracked.open(Instant::now(), "c1", &format!(r#"{{"msg_id":{id}}}"#)));
+    (0..=MAX_OPEN).for_each(|id| _ = tracked.open(Instant::now(), "c1", &format!(r#"{{"msg_id":{id}}}"#)));
     assert!(tracked.open.len() <= MAX_OPEN && tracked.types.len() == MAX_TYPES);
     assert_eq!(tracked.types["read"].shapes.len(), MAX_VARIANTS);
 }

@@ -148,21 +148,19 @@ impl Outside {
         };
         let text = String::from_utf8_lossy(&response);
         let reply = without_ids(if text.trim().is_empty() { "{}" } else { &text });
-        match reply
-            .as_deref()
-            .ok()
-            .and_then(|_| ErrorReply::parse(&text))
-            .filter(|_| json::field(&text, "code").is_some())
-        {
+        let has_code = json::field(&text, "code").is_some_and(|code| code.parse::<u32>().is_ok());
+        match (ErrorReply::parse(&text), reply) {
             // The service says that it has done nothing, but the call was sent.
-            Some(error) if error.code == ErrorCode::TEMPORARILY_UNAVAILABLE => {
-                Err(failure(ErrorCode::ABORT, error.text))
+            (Some(ErrorReply { code: ErrorCode::TEMPORARILY_UNAVAILABLE, text }), Ok(_)) => {
+                Err(failure(ErrorCode::ABORT, text))
             }
-            None if !status.is_success() => {
+            (Some(_), Ok(reply)) if has_code => Ok(reply),
+            _ if !status.is_success() => {
                 let code = ErrorCode(FIRST_CUSTOM_CODE + u32::from(status.as_u16()));
                 Err(failure(code, format_args!("HTTP {status}: {}", quote(&text))))
             }
-            _ => reply.map_err(|error| unknown(format_args!("the response is not a JSON object: {error}"))),
+            (None, Ok(reply)) => Ok(reply),
+            _ => Err(unknown(format_args!("the response is {}", quote(&text)))),
         }
     }
 }

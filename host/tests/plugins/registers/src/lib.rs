@@ -22,7 +22,10 @@ fn version() -> char {
 }
 
 #[derive(Serialize, Deserialize)]
-struct Registers {}
+struct Registers {
+    /// The requests `crash_later` that have begun.
+    begun: u64,
+}
 
 #[derive(Deserialize, Serialize)]
 #[serde(rename_all = "snake_case")]
@@ -85,6 +88,7 @@ enum Response {
     },
     VersionOk {
         letter: char,
+        begun: u64,
     },
 }
 
@@ -93,7 +97,7 @@ impl Handler for Registers {
     type Response = Response;
 
     fn init(_: &Context) -> Result<Self> {
-        Ok(Registers {})
+        Ok(Registers { begun: 0 })
     }
 
     fn start(node: &Node<Self>) {
@@ -149,9 +153,12 @@ impl Handler for Registers {
                 fills.dedup();
                 return Ok(Response::AuditOk { sales, fills });
             }
-            Request::Version => return Ok(Response::VersionOk { letter: version() }),
+            Request::Version => {
+                return Ok(Response::VersionOk { letter: version(), begun: node.state().begun });
+            }
             Request::Crash => assert!(version() != 'C', "this version is broken"),
             Request::CrashLater { sale } => {
+                node.state().begun += 1;
                 if let Some(id) = sale {
                     disk.write(format!("sale/{id}"), &[id])?;
                     disk.sync().await;

@@ -122,6 +122,7 @@ impl<E: Environment> Runner<E> {
                 recording.events.push(event);
             }
         }
+        self.standby = Standby::default();
         true
     }
 

@@ -3,32 +3,39 @@
 //! An instance is unusable after a trap, so the node rebuilds it from the recording, as if the request had never
 //! arrived. That is slow, and the recording soon ends, so a driver can first try a request in a copy.
 
+use std::time::Duration;
+
 use glomers_protocol::{Envelope, ErrorCode};
 
 use crate::guest::{Level, Trap};
 use crate::node::calls::CallKind;
 use crate::node::runner::Runner;
-use crate::node::runner::copies::{Instance, NoCopy};
+use crate::node::runner::copies::Instance;
 use crate::node::swap::crashed;
 use crate::node::{Environment, Event};
+
+/// A longer trial proves nothing, because its handler may wait for the copy's clock, which stands still.
+const MAX_TRIAL: Duration = Duration::from_millis(100);
 
 /// How many of a handler's syncs a trial completes.
 const MAX_SYNCS: usize = 16;
 
-/// Rebuilds the instance without the event that has trapped, and without the earlier events of the same handler.
-/// If that is impossible, the node must end.
+/// Removes the earlier events of a crashed handler from the recording, and returns its request if it has one.
+/// Returns `None` if the crash cannot be undone.
+pub(super) fn forget<E: Environment>(runner: &mut Runner<E>, event: &Event<'_>) -> Option<Option<u64>> {
+    if let Event::Message { request, .. } = event {
+        return Some(*request);
+    }
+    let (request, events) = crashed::handler_of(runner, event)?;
+    runner.forget(&events).then_some(Some(request))
+}
+
+/// Rebuilds the instance without a [forgotten](forget) request. If another event depended on it, the node must end.
 pub(super) fn undo<E: Environment>(
     runner: &mut Runner<E>,
+    request: Option<u64>,
     trap: Trap,
-    event: &Event<'_>,
 ) -> Result<(), Trap> {
-    let request = match event {
-        Event::Message { request, .. } => *request,
-        _ => match crashed::handler_of(runner, event) {
-            Some((request, events)) if runner.forget(&events) => Some(request),
-            _ => return Err(trap),
-        },
-    };
     runner.begin_pause();
     if runner.replay().is_err() {
         return Err(trap);
@@ -39,7 +46,7 @@ pub(super) fn undo<E: Environment>(
 }
 
 /// Replies to a request whose crash has left no trace in the guest.
-pub(super) fn fail<E: Environment>(runner: &mut Runner<E>, request: Option<u64>, trap: &Trap) {
+fn fail<E: Environment>(runner: &mut Runner<E>, request: Option<u64>, trap: &Trap) {
     runner.undone_crashes += 1;
     runner.log(Level::Error, &format!("the plugin crashed on a message, which was undone: {}", trap.reason));
     // A client can repeat its request at any rate.
@@ -51,7 +58,7 @@ pub(super) fn fail<E: Environment>(runner: &mut Runner<E>, request: Option<u64>,
 
 /// Tries a message in a copy of the guest. If that crashes, this fails the request and returns true.
 pub fn fails_in_copy<E: Environment>(runner: &mut Runner<E>, now_ns: u64, message: &Envelope<'_>) -> bool {
-    let (Envelope { src, body, fields, .. }, limit) = (message, runner.guest.limits().event_timeout);
+    let Envelope { src, body, fields, .. } = message;
     let handle = |copy: &mut Instance<E>| -> Result<(), Trap> {
         let core = &mut copy.host().core;
         let (newest, request) =
@@ -66,18 +73,15 @@ pub fn fails_in_copy<E: Environment>(runner: &mut Runner<E>, now_ns: u64, messag
         }
         Ok(())
     };
-    runner.forget_failures();
     let world = runner.core().present();
-    let trap = match runner
-        .with_running_copy(world, |copy| copy.within(limit, handle).err().map(|it| (it.reason, it.frames)))
-    {
-        Ok(Some((reason, frames))) => Trap { reason, frames, cause: None },
-        Err(NoCopy::Ended) if runner.failure().is_none() => {
-            Trap::new(format!("the plugin used more than {limit:?} of CPU time (--event-timeout)"))
-        }
-        Ok(None) | Err(_) => return false,
+    let outcome = runner.with_running_copy(world, |copy| {
+        copy.within(MAX_TRIAL, handle).err().map(|it| (it.reason, it.frames))
+    });
+    let Ok(Some((reason, frames))) = outcome else {
+        runner.forget_failures();
+        return false;
     };
     let request = runner.core().open_request(src, fields.msg_id.clone(), now_ns);
-    fail(runner, request, &trap);
+    fail(runner, request, &Trap { reason, frames, cause: None });
     true
 }

@@ -21,7 +21,8 @@ pub fn recover<E: Environment>(
 ) -> Result<(), Trap> {
     let undone = runner.undo_event(mark);
     if runner.contains_crashes && undone.is_ok() && swap.probation.is_none() && swap.recovery.is_none() {
-        return contained::undo(runner, trap, &event);
+        let Some(request) = contained::forget(runner, &event) else { return Err(trap) };
+        return contained::undo(runner, request, trap);
     }
     let (Some(probation), Ok(())) = (&mut swap.probation, undone) else { return Err(trap) };
     let was_retried = probation.retried.take().is_some();
@@ -35,9 +36,12 @@ pub fn recover<E: Environment>(
     for version in if was_retried { earlier } else { previous } {
         is_old = is_old && crashes_too(runner, version, &event)?;
     }
-    if is_old && runner.contains_crashes && event.wakeup().is_none() && (was_retried || earlier.is_empty()) {
-        contained::fail(runner, event.request(), &trap);
-        return Ok(());
+    if is_old
+        && runner.contains_crashes
+        && (was_retried || earlier.is_empty())
+        && let Some(request) = contained::forget(runner, &event)
+    {
+        return contained::undo(runner, request, trap);
     }
     if is_old && !was_retried {
         // A guest that does not know of its probation survives an exception, if its SDK can.

@@ -43,8 +43,12 @@ pub(super) fn begin<E: Environment>(
 }
 
 /// Fails the requests that crashed. If the background work is broken, also stops talking to the peers, because
-/// the node's heartbeats would only prevent a failover.
+/// the node's heartbeats would only prevent a failover. A node that contains crashes restarts rather than
+/// serve half of an update.
 pub(super) fn limit_damage<E: Environment>(swap: &mut Swap, runner: &mut Runner<E>) -> Result<(), Trap> {
+    if runner.contains_crashes && Risk::of(swap.crashed_tasks()) == Risk::HalfUpdate {
+        return Err(Trap::new("the plugin crashed in the middle of an update of its state".to_owned()));
+    }
     let is_broken = swap.recovery().background_crashes > 1
         || has_stopped_loop(swap, runner)? && !needs_refresh(swap, runner);
     remains::fail_crashed(swap, runner);
