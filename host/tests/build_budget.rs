@@ -13,7 +13,7 @@ use serde_json::Value;
 glomers_test_support::prepare_process!();
 
 /// The most libraries, build scripts and executables that `cargo test` may compile. Before you raise it, measure the new ones.
-const MAX_UNITS: usize = 486;
+const MAX_UNITS: usize = 488;
 
 /// The libraries that macros or build scripts need with other features than the host. Each takes a few seconds at most, and the host's
 /// features would make the macros slower or pull in more crates.

@@ -302,10 +302,12 @@ pub(super) fn run(node: Running, flags: &Stdio) -> Result<ExitCode> {
 /// Keeps signals from ending the process silently, also while a node still compiles its plugin.
 pub(super) fn handle_signals() {
     let words = Vec::from_iter(std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()));
-    let is_node = words.first().is_some_and(|word| word == "serve" || word.starts_with('-'))
-        && words.iter().any(|word| word.starts_with("--plugin"));
-    // These fail only for a signal that cannot be handled.
-    let _ = (stdio::process::survive_file_size_limit(), is_node.then(stdio::process::hold_reload_signals));
+    if words.first().is_some_and(|word| word == "serve" || word.starts_with('-'))
+        && words.iter().any(|word| word.starts_with("--plugin"))
+    {
+        // These fail only for a signal that cannot be handled.
+        let _ = (stdio::process::survive_file_size_limit(), stdio::process::hold_reload_signals());
+    }
 }
 
 /// What to do if Maelstrom has started this executable without arguments.

@@ -160,7 +160,7 @@ pub(super) const PAGES: &[Page] = &[
             "host serve --plugin lin-kv --node n1 --nodes n1,n2,n3 --data /var/lib/glomers"),
         ("Browse the stored runs", "host serve --port 8080"),
     ])
-    .common(&["plugin", "node", "nodes", "nats", "cluster", "data", "set", "watch", "http", "port", "store"]),
+    .common(&["plugin", "node", "nodes", "nats", "cluster", "data", "replicated", "listen", "service", "http", "port", "store"]),
     Page::new("call", &[
         ("Write a key through node n1", r#"host call n1 '{"type":"write","key":1,"value":2}'"#),
         ("Read it through node n2", r#"host call n2 '{"type":"read","key":1}'"#),
@@ -178,6 +178,14 @@ pub(super) const PAGES: &[Page] = &[
         ("Swap each node in turn, and watch it for a minute", "host cluster upgrade --watch-for 1m"),
     ])
     .common(&["watch-for", "check", "force", "nats", "cluster"]),
+    Page::new("cluster export", &[
+        ("Back up a node while it runs", "host cluster export --node seats --data /backup/monday"),
+    ])
+    .common(&["node", "data", "nats", "cluster"]),
+    Page::new("cluster import", &[
+        ("Restore that backup", "host cluster import --node seats --data /backup/monday"),
+    ])
+    .common(&["node", "data", "nats", "cluster"]),
 
     Page::new("doctor", &[
         ("Check this installation", "host doctor"),

@@ -1,7 +1,9 @@
 //! Signals, and NATS servers that are distant or have limits.
 
+use std::fs::File;
 use std::io::{self, Read, Write};
 use std::net::{TcpListener, TcpStream};
+use std::process::Command;
 use std::sync::mpsc::channel;
 use std::thread;
 use std::time::{Duration, Instant};
@@ -9,7 +11,7 @@ use std::time::{Duration, Instant};
 use async_nats::RequestErrorKind;
 use futures_util::future::join_all;
 use glomers_test_support::nats_client::Client;
-use glomers_test_support::process::{eventually, output};
+use glomers_test_support::process::{Process, eventually, output};
 use glomers_test_support::servers::Servers;
 use glomers_test_support::tools::with_nats;
 use rustix::process::Signal;
@@ -108,5 +110,22 @@ fn empty_variables_are_unset_and_an_expired_key_is_absent() {
             assert!(reply["type"] == "call_ok" || reply["code"] == 20, "{reply}");
             reply["code"] == 20
         });
+    });
+}
+
+#[test]
+#[ignore = "suite: nats"]
+fn a_reload_signal_during_the_start_does_not_end_the_node() {
+    with_nats(|program| {
+        let (servers, place) = (Servers::start(program, 1), tempfile::tempdir().unwrap());
+        // The node reads this pipe before it loads its plugin.
+        let pipe = place.path().join("headers");
+        assert!(Command::new("mkfifo").arg(&pipe).status().unwrap().success());
+        let headers = format!("--service-headers=pay={}", pipe.display());
+        let mut node = Process::start(&mut command(&servers, &["--service=pay=nats:pay", &headers]));
+        let writer = File::options().write(true).open(pipe).unwrap();
+        [Signal::HUP, Signal::USR2, Signal::XFSZ].into_iter().for_each(|signal| node.signal(signal));
+        drop(writer);
+        node.expect_logged("serving");
     });
 }

@@ -186,3 +186,18 @@ fn complaint(service: &str, request: &str, reply: &str) -> Option<(Offending, St
         (Offending::NamelessRequest, text)
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_value_above_the_limit_is_refused() {
+        let request = |kind: &str, field: &str, bytes: usize| {
+            let body = serde_json::json!({"type": kind, "msg_id": 1, "key": 1, "from": 1, "to": 1, "value": 1, field: "x".repeat(bytes - 2)});
+            refuse_large_value(&body.to_string()).is_some()
+        };
+        assert!(request("write", "value", MAX_VALUE_BYTES + 1) && request("cas", "to", MAX_VALUE_BYTES + 1));
+        assert!(!request("write", "value", MAX_VALUE_BYTES) && !request("cas", "from", MAX_VALUE_BYTES + 1));
+    }
+}
