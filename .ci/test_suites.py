@@ -80,7 +80,7 @@ class Selection(unittest.TestCase):
         self.assertEqual([file for file in files if not f"{file}/".startswith(inputs)], [])
 
     def test_a_submodule_selects_the_suites_of_its_parent(self) -> None:
-        self.assertEqual(self.due_after("host/src/cli/cluster/upgrade.rs", "changed"), {"guide", "nats"})
+        self.assertEqual(self.due_after("host/src/cli/cluster/upgrade.rs", "changed"), {"guide", "nats", "replication"})
 
     def test_code_of_the_first_tier_selects_nothing(self) -> None:
         self.assertEqual(self.due_after("host/crates/simulator/src/workload/echo.rs", "changed"), set())

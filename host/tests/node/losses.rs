@@ -31,10 +31,9 @@ fn only_a_plugin_that_uses_its_disk_needs_a_directory() {
         let reply = json!({"do": "reply", "body": r#"{"type":"done"}"#});
         expect_reply(&server, &json!({"script": [reply]}).to_string(), "done");
         let write = json!({"script": [{"do": "disk_write", "key": "k", "value": "v"}, reply]});
-        assert!(!server.call("n1", &write.to_string()).1);
-        for ending in [at_start, node.wait()] {
-            assert!(!ending.status.success() && ending.stderr.contains("--data DIR"), "{}", ending.stderr);
-        }
+        let (reply, has_succeeded) = server.call("n1", &write.to_string());
+        assert!(!has_succeeded && reply.contains("--data DIR"), "{reply}");
+        assert!(!at_start.status.success() && at_start.stderr.contains("--data DIR"), "{}", at_start.stderr);
     });
 }
 

@@ -153,10 +153,11 @@ const WITH_NATS: &[Case] = &[
     case("cluster status --cluster none", 1, &["check --cluster"]),
     case("cluster upgrade --check", 0, &["n1", "n3"]),
     case("cluster upgrade --cluster none", 1, &["check --cluster"]),
-    case("cluster import --node n7 --data $OLD", 0, &["DISK_glomers+n7"]),
+    // Each case runs twice.
+    case("cluster import --node n$((LAST += 1)) --data $OLD", 0, &["the stream DISK_glomers+n"]),
     case("cluster import --node n7 --data $OLD", 1, &["delete it first"]),
-    case("cluster export --node n7 --data copy", 0, &["DISK_glomers+n7"]),
-    case("cluster export --node n8 --data copy", 1, &["there is no stream"]),
+    case("cluster export --node n7 --data made", 0, &["DISK_glomers+n7"]),
+    case("cluster export --node n9 --data made", 1, &["there is no stream"]),
 ];
 
 /// Writes the files that the cases name, and checks each case.
@@ -212,9 +213,12 @@ fn running_a_cluster() {
     tools::with_nats(|program| {
         let server = Servers::start(program, 1);
         let _nodes = ["n1", "n2", "n3"].map(|name| server.node(name, &plugin("broadcast"), &[]));
-        glomers_stdio::process::create_disk(&server.data().join("glomers"), "n7", Vec::new()).unwrap();
+        for node in ["n7", "n8"] {
+            glomers_stdio::process::create_disk(&server.data().join("glomers"), node, Vec::new()).unwrap();
+        }
         check_all(WITH_NATS, |terminal| {
             terminal.export("OLD", server.data());
+            terminal.export("LAST", "6");
             for (name, value) in server.host(&[]).get_envs() {
                 terminal.export(name.to_str().unwrap(), value.unwrap());
             }
