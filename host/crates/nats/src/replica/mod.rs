@@ -2,10 +2,10 @@
 //! *Standbys* replay that log, and claim the node when it falls silent. The crate's README has the format.
 //!
 //! Three rules make this safe, and none depends on a clock:
-//! * the *fence* ([`writer`]): an entry is stored only if it follows the last entry that its writer knows;
-//! * the *gate* ([`gate`]): a message leaves only after a later commit, which proves that its sender was
+//! * the *fence* (`writer.rs`): an entry is stored only if it follows the last entry that its writer knows;
+//! * the *gate* (`gate.rs`): a message leaves only after a later commit, which proves that its sender was
 //!   still active, and that the writes before it are durable;
-//! * the *queue group* ([`Gate::queue_group`]): a request that was routed to one active process never reaches
+//! * the *queue group* (`Gate::queue_group`): a request that was routed to one active process never reaches
 //!   its successor.
 
 mod entry;
