@@ -10,8 +10,7 @@ use clap::Args;
 use futures_util::StreamExt;
 use glomers_nats::fragments::{self, MAX_MESSAGE_BYTES, Reassembler, SendError};
 use glomers_nats::names::{FRAGMENTS_SUFFIX, Names};
-use glomers_nats::round_trip;
-use glomers_nats::{runtime, status};
+use glomers_nats::{round_trip, runtime, status};
 use glomers_protocol::{Body, HOST, json};
 
 use super::nats::{Nats, name};
@@ -84,9 +83,9 @@ pub(super) fn run(arguments: Arguments) -> Result<ExitCode> {
         let (client, names) = (nats.connect().await?, nats.names());
         // An account's limit on the size of a message arrives after the connection has opened.
 if body.len() > SMALL_BYTES {
-round_trip(&client).await;
-}
-let Ok(answer) = tokio::time::timeout(timeout, request(&client, &names, &node, &body)).await else {
+            round_trip(&client).await;
+        }
+        let Ok(answer) = tokio::time::timeout(timeout, request(&client, &names, &node, &body)).await else {
             bail!("{node} did not reply within {timeout:?}; the request may or may not have taken effect")
         };
         if let Some(answer) = answer? {

@@ -142,5 +142,6 @@ fn unusable_services_are_refused_without_their_secrets() {
         ] {
             assert_refused(&servers, &["--service", flag], reason);
         }
+        assert_refused(&servers, &["--service-headers=pay=file"], "which no --service does");
     });
 }
