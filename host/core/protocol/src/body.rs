@@ -141,6 +141,15 @@ pub fn write_error_body(out: &mut Vec<u8>, code: u32, text: &str) {
     out.push(b'}');
 }
 
+/// A JSON object without `msg_id` and `in_reply_to`, and without space around its members.
+pub fn without_ids(body: &str) -> Result<String, SyntaxError> {
+    json::scan_object(body, |_| {})?;
+    let mut out = Vec::new();
+    write_unreserved_members(&mut out, body);
+    out.push(b'}');
+    Ok(String::from_utf8(out).expect("it consists of whole members"))
+}
+
 fn is_reserved(key: RawStr<'_>) -> bool {
     key.is("msg_id") || key.is("in_reply_to")
 }

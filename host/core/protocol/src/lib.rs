@@ -15,7 +15,7 @@ pub mod repository;
 mod specials;
 pub mod watch;
 
-pub use body::{Body, MsgId, Stamp, write_error_body, write_message};
+pub use body::{Body, MsgId, Stamp, without_ids, write_error_body, write_message};
 pub use command_name::{CommandName, HOST, with_command_name};
 pub use envelope::{Envelope, Malformed, is_client};
 pub use error::ErrorCode;

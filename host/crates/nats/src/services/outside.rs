@@ -10,7 +10,7 @@ use anyhow::{Context, Result, anyhow, bail, ensure};
 use async_nats::connection::State;
 use async_nats::{Client, RequestErrorKind};
 use glomers_checker::input::read_text;
-use glomers_protocol::{Body, ErrorCode, json, quote};
+use glomers_protocol::{Body, ErrorCode, json, quote, without_ids};
 use glomers_services::kv;
 use hyper::header::{CONTENT_TYPE, HOST, HeaderName, HeaderValue};
 use hyper::{HeaderMap, Request, StatusCode};
@@ -59,17 +59,6 @@ fn unsent(reason: impl Display) -> ErrorReply {
 
 fn unknown(reason: impl Display) -> ErrorReply {
     failure(ErrorCode::CRASH, format_args!("the call may or may not have taken effect: {reason:#}"))
-}
-
-/// A JSON object without the fields that match replies to calls.
-fn without_ids(body: &str) -> Result<String, json::SyntaxError> {
-    let mut members = Vec::new();
-    json::scan_object(body, |member| {
-        if !member.key.is("msg_id") && !member.key.is("in_reply_to") {
-            members.push(&body[member.span]);
-        }
-    })?;
-    Ok(format!("{{{}}}", members.join(",")))
 }
 
 /// The error quotes nothing, because any part of the file may be a secret.
