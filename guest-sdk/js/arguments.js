@@ -40,6 +40,14 @@ export function object(value, what) {
   return value;
 }
 
+/** An object of options. One that `names` lacks would be ignored, so it is an error. */
+export function options(value, names, what) {
+  for (const name in object(value, what)) {
+    if (!names.includes(name)) throw new TypeError(`${what} are ${names.join(', ')}; there is no option \`${name}\``);
+  }
+  return value;
+}
+
 export function natural(value, what) {
   if (!Number.isInteger(value) || value < 0 || value > MAX) mismatch(what, `an integer from 0 to ${MAX}`, value);
   return value;

@@ -1,5 +1,5 @@
 /** Calls that wait for their outcome. */
-import { milliseconds, object } from './arguments.js';
+import { milliseconds, options } from './arguments.js';
 import { ErrorCode, RpcError } from './errors.js';
 import { parse } from './json.js';
 import { START, isAwaited, owner, rootOf } from './owner.js';
@@ -12,6 +12,8 @@ import { pendingPromise, reject, resolve } from './promise.js';
  * @property {number} [timeoutMs] how long, 1000 unless told otherwise; what is not above 0 is over at once
  * @property {boolean} [asText] whether to get the JSON text as it was written, instead of its value
  */
+
+export const WAITING = ['timeoutMs', 'asText'];
 
 const DEFAULT_TIMEOUT_MS = 1000;
 
@@ -31,7 +33,7 @@ const waiting = new Map();
  * @returns {Promise<any>}
  */
 export function outcomeOf(start, how, first, second, method) {
-  const { timeoutMs, asText = false } = how === undefined ? NO_OPTIONS : object(how, 'the options of a call');
+  const { timeoutMs, asText = false } = how === undefined ? NO_OPTIONS : options(how, WAITING, 'the options of a call');
   const call = { promise: pendingPromise(), asText, owner };
   recordCallers(call, method ?? outcomeOf, method === undefined ? 2 : 1);
   try {

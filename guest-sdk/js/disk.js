@@ -1,5 +1,5 @@
 /** The node's disk: what it remembers after a crash. */
-import { MAX, natural, object, string, uint8Array } from './arguments.js';
+import { MAX, natural, options, string, uint8Array } from './arguments.js';
 import { outcomeOf } from './calls.js';
 import { disk as host } from './contract.js';
 import { ErrorCode, RpcError } from './errors.js';
@@ -122,7 +122,7 @@ export const disk = {
    * @returns {[string, any][]}
    */
   scanRange(start, how = {}) {
-    const { end, limit = MAX } = object(how, 'the options of a scan');
+    const { end, limit = MAX } = options(how, ['end', 'limit'], 'the options of a scan');
     return scan(keyOf(start), end === undefined ? undefined : keyOf(end), natural(Math.min(limit, MAX), 'the limit of a scan'));
   },
 

@@ -143,7 +143,7 @@ export function stringifyData(value, destination) {
     const advice = kind === 'a Map' ? 'Object.fromEntries()' : 'Array.from()';
     const problem = `${destination} has ${kind}${key && ` in \`${key}\``}, which JSON writes as {}; convert it with ${advice}`;
     // A loop that retries a call often catches every error.
-    log('warn', problem);
+    log('warn', `RuntimeWarning: ${problem}`);
     throw new TypeError(problem);
   });
 }

@@ -1,5 +1,6 @@
 /** The key-value services. Keys and values are any JSON values. */
-import { outcomeOf } from './calls.js';
+import { options } from './arguments.js';
+import { WAITING, outcomeOf } from './calls.js';
 import { kv } from './contract.js';
 import { stringifyData } from './json.js';
 
@@ -40,8 +41,9 @@ class Store {
    * @param {import('./calls.js').Waiting & { create?: boolean }} [how]
    */
   cas(key, from, to, how = {}) {
+    const { create, ...waiting } = options(how, ['create', ...WAITING], 'the options of cas');
     const texts = [key, from, to].map(textOf);
-    return outcomeOf((timeoutMs) => kv.cas(this.#name, ...texts, Boolean(how.create), timeoutMs), how);
+    return outcomeOf((timeoutMs) => kv.cas(this.#name, ...texts, Boolean(create), timeoutMs), waiting);
   }
 }
 

@@ -1,5 +1,5 @@
 /** The node: who it is, what it does with messages, and the messages it sends. */
-import { callable, natural, string } from './arguments.js';
+import { callable, natural, options, string } from './arguments.js';
 import { declareExpectations } from './assertions.js';
 import { callers, outcomeOf } from './calls.js';
 import { log, picture } from './console.js';
@@ -157,10 +157,12 @@ export const node = {
    * Declares the node's state, and returns it. See `index.d.ts`.
    * @template {object} T
    * @param {T} initial
-   * @param {{ version?: number, convert?: (saved: any, version: number) => unknown, classes?: object[], exclude?: string[] }} [options]
+   * @param {{ version?: number, convert?: (saved: any, version: number) => unknown, classes?: object[], exclude?: string[] }} [how]
    * @returns {T}
    */
-  state(initial, { version = 1, convert, classes = [], exclude = [] } = {}) {
+  state(initial, how = {}) {
+    const known = ['version', 'convert', 'classes', 'exclude'];
+    const { version = 1, convert, classes = [], exclude = [] } = options(how, known, 'the options of node.state');
     if (isConnected || migration !== undefined) throw new Error(ONE_STATE);
     natural(version, 'the version of node.state');
     migration = { version, convert, save: () => initial, declared: new DeclaredState(initial, classes, exclude) };

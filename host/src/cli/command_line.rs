@@ -3,10 +3,9 @@
 
 use clap::error::ErrorKind;
 use clap::{Arg, ArgAction, Command, Error, FromArgMatches};
-use glomers_campaign::trial::spec::shell::quoted;
 use glomers_campaign::trial::spec::stored;
 use glomers_grading::list::CHALLENGES;
-use glomers_protocol::{HOST, with_command_name};
+use glomers_protocol::with_command_name;
 
 use super::terminal::note;
 use super::{Arguments, advice, command_name};
@@ -50,7 +49,6 @@ pub(super) fn parse() -> Result<Arguments, Error> {
     }
     let matches = command.try_get_matches_from_mut(std::env::args_os())?;
     if let Some(given) = test.and_then(|name| matches.subcommand_matches(name)) {
-        challenge_as_argument(&words).into_iter().for_each(note);
         for (flag, _) in JEPSEN_FLAGS.into_iter().filter(|(flag, _)| given.contains_id(flag)) {
             note(format_args!("--{flag} is ignored: it is a Jepsen option that has no effect here"));
         }
@@ -93,7 +91,7 @@ fn with_maelstrom_syntax(test: Command, words: &[String]) -> Command {
     // A flag pasted with a typographic dash must stay an error, and not become an argument of the node.
     let has_dash = words.iter().any(|word| advice::with_hyphens(word).is_some());
     // Every other word is then an argument of the node.
-    let takes_words = has_program(words) && !has_dash;
+    let takes_words = has_program(words) && !has_dash && !begins_with_challenge(words);
     let is_flag = takes_words || advice::value_of(words, CHALLENGE_FLAG).is_some();
     let test = if is_flag { test.mut_arg("challenge", |it| it.long("challenge").hide(true)) } else { test };
     if takes_words { test.mut_arg(NODE_ARGUMENTS, |arguments| arguments.last(false)) } else { test }
@@ -103,16 +101,11 @@ fn has_program(words: &[String]) -> bool {
     PROGRAM_FLAGS.iter().any(|flag| advice::value_of(words, flag).is_some())
 }
 
-/// A warning if the word after the subcommand names a challenge, but is an argument of the node.
-fn challenge_as_argument(words: &[String]) -> Option<String> {
-    let id = words.get(1).filter(|word| CHALLENGES.iter().any(|challenge| challenge.id == *word))?;
-    (has_program(words) && advice::value_of(words, CHALLENGE_FLAG).is_none()).then(|| {
-        let mut command =
-            Vec::from_iter(std::env::args_os().skip(1).map(|word| quoted(&word.to_string_lossy())));
-        command.insert(1, CHALLENGE_FLAG.to_owned());
-        format!(
-            "warning: `{id}` is passed to the program as an argument; to test challenge {id}, run: {HOST} {}",
-            command.join(" ")
-        )
-    })
+/// Whether the word after the subcommand names a challenge. With a workload, that word is an argument of the node, as
+/// in Maelstrom.
+fn begins_with_challenge(words: &[String]) -> bool {
+    words.get(1).is_some_and(|word| CHALLENGES.iter().any(|challenge| challenge.id == *word))
+        && !words
+            .iter()
+            .any(|word| ["-w", "--workload", CHALLENGE_FLAG].iter().any(|flag| word.starts_with(flag)))
 }

@@ -17,7 +17,7 @@ use glomers_campaign::trial::scenario::Scenario;
 use glomers_campaign::trial::swarm::randomized_settings;
 use glomers_campaign::trial::{Outcome, Trial};
 use glomers_campaign::verdict::{Criteria, RunResult, Verdict};
-use glomers_campaign::{Campaign, Event, Goal, HuntOptions, HuntSummary, Plan, targets};
+use glomers_campaign::{Campaign, Event, Goal, HuntOptions, HuntSummary, MAX_SHRUNK, Plan, targets};
 use glomers_checker::checker::Problem;
 use glomers_protocol::HOST;
 use glomers_report::diagnosis;
@@ -193,7 +193,7 @@ fn hunt(
             print_line(format!("{summary}\n{coverage}").trim_end())?;
             print_next_steps(&any_run)?;
         } else {
-            print_line(&format!("{summary}\n{coverage}{any_run}"))?;
+            print_line(&format!("{summary}\n{}", super::tested::line()))?;
             let steps = next_steps.iter().map(|(problem, step)| format!("INVALID: {problem}\n{step}"));
             print_next_steps(&steps.collect::<String>())?;
         }
@@ -299,18 +299,29 @@ impl Printer<'_> {
             (Event::Found(Found { problem, others, run, candidate, .. }, outcome), ..) => {
                 let needed_skew_ms = skew::needed_ms(&self.plan.trial, candidate, problem);
                 let others: String = others.iter().map(|other| format!("; also {other}")).collect();
-                let finding =
-                    format!("found in run {run}: {problem}{others}\n{}", evidence("  ", outcome, problem))
-                        + &needed_skew_ms.map(skew_advice).unwrap_or_default()
-                        + &self.settings("  ", &candidate.test);
+                let heading = format!("found in run {run}: {problem}{others}\n");
+                let skew = needed_skew_ms.map(skew_advice).unwrap_or_default();
+                let finding = format!("{heading}{}{skew}", evidence("  ", outcome, problem))
+                    + &self.settings("  ", &candidate.test);
                 let is_gravest = outcome.results.gravest().is_some_and(|it| it.problem() == *problem);
                 let help = if is_gravest { diagnosis::help(&outcome.results) } else { String::new() };
                 mark_answer(&finding, &format!("{help}  {}", self.replay));
-                // A shrunk run has its own remedy.
-                let help = if why_large(problem).is_some() { &help } else { "" };
-                format!("{finding}{help}  {}", self.replay)
+                // A shrunk run has its own evidence and remedy.
+                if why_large(problem).is_some() || self.arguments.first || self.next_steps.len() > MAX_SHRUNK
+                {
+                    format!("{finding}{help}  {}", self.replay)
+                } else {
+                    let settings = self.settings("  ", &candidate.test);
+                    format!("{heading}{skew}{settings}  {}", self.replay)
+                }
             }
-            (Event::NoTimeToShrink(_), ..) => "  not shrunk, because the hunt has ended".to_owned(),
+            (Event::NoTimeToShrink(_), ..) => {
+                let evidence = self
+                    .next_steps
+                    .last()
+                    .and_then(|(problem, _)| self.details.get(problem)?.rsplit_once('\n'));
+                format!("  not shrunk, because the hunt has ended\n  {}", evidence.unwrap_or_default().0)
+            }
             (Event::Shrunk { .. }, ..) => String::new(),
             (Event::ShrinkingOthers(problem), ..) => {
                 format!("{problem}: trying other failing runs for a smaller counterexample")

@@ -225,8 +225,8 @@ pub(super) fn complete(typed: &Arguments, command: Command) -> Result<Arguments>
     }
     let mut flags = overridden(project, typed).with_context(|| format!("the flags of {title}"))?;
     // A solution need not survive faults that its challenge does not have.
-    if command == Command::Hunt && challenge.is_some() && !is_other {
-        flags.spec.nemesis.get_or_insert_default();
+    if let Some(challenge) = challenge.filter(|_| command == Command::Hunt && !is_other) {
+        flags.spec.nemesis.get_or_insert_with(|| challenge.faults());
     }
     flags.challenge = challenge.filter(|_| !is_other).map(|it| it.id.to_owned());
     if !flags.quiet && !flags.json {

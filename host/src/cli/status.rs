@@ -4,6 +4,7 @@ use std::process::ExitCode;
 
 use glomers_campaign::verdict::Verdict;
 use glomers_report::diagnosis;
+use glomers_toolchains::DoesNotCompile;
 
 use super::terminal::{mark_answer, note, note_details};
 
@@ -32,7 +33,7 @@ pub(super) fn of_verdict(verdict: Verdict) -> ExitCode {
 /// Prints an error to standard error, and returns `status` as the exit code.
 pub(super) fn failed(status: u8, error: &anyhow::Error) -> ExitCode {
     let text = format!("{error:#}");
-    let help = diagnosis::help_with_build(&text);
+    let help = diagnosis::labelled(error.downcast_ref().map(DoesNotCompile::remedy));
     // A compiler's errors can fill several screens.
     mark_answer(&text, &help);
     note(text);

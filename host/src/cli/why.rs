@@ -114,8 +114,12 @@ fn explain(arguments: &Arguments) -> Result<()> {
     let explanation = with_spinner("replaying the run without its faults", find)?;
     print_line("")?;
     explanation.lines.iter().try_for_each(|line| print_line(&excerpt(line, usize::MAX)))?;
+    // One necessary fault is the whole answer, so the report has the details of the probability.
+    let is_brief = explanation.causes.necessary_faults.len() == 1 && explanation.causes.undecided_faults == 0;
     print_line("\nthe probability of this anomaly over time:")?;
-    print_faults(trial, &outcome)?;
+    if !is_brief {
+        print_faults(trial, &outcome)?;
+    }
 
     let is_small = ready.scenario.header.expect.is_some() || why_large(&problem).is_some();
     let began = Instant::now();
@@ -146,7 +150,7 @@ fn explain(arguments: &Arguments) -> Result<()> {
     mark_answer(&format!("{}{verdict}\n{headlines}", explanation.summary()), &report);
     print_line(&verdict)?;
     for lines in jumps {
-        print_line("")?;
+        let lines = if is_brief { lines[..1].to_vec() } else { [vec![String::new()], lines].concat() };
         lines.iter().try_for_each(|line| print_line(&excerpt(line, usize::MAX)))?;
     }
     page::write(&Recording::read(&folder)?, &folder)

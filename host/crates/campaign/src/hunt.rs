@@ -30,7 +30,7 @@ use crate::verdict::Verdict;
 const SHRINK_TIME_PER_FINDING: Duration = Duration::from_secs(20);
 
 /// The maximum number of findings that a hunt shrinks. Further findings are stored without shrinking.
-const MAX_SHRUNK: usize = 5;
+pub const MAX_SHRUNK: usize = 5;
 
 /// A passing hunt with fewer runs than this is weak evidence. A third of the deliberately injected bugs in
 /// the bug benchmark take more runs to find.

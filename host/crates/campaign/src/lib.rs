@@ -45,7 +45,7 @@ use crate::verdict::RunResult;
 
 pub use self::checks::reset_disk;
 pub use self::event::Event;
-pub use self::hunt::{HuntOptions, HuntSummary, Inconclusive};
+pub use self::hunt::{HuntOptions, HuntSummary, Inconclusive, MAX_SHRUNK};
 pub use self::loader::{Files, Loader};
 pub use self::plan::{Goal, Plan, Request};
 pub use self::preparation::default_budget;

@@ -4,7 +4,7 @@
 use std::cell::{OnceCell, RefCell};
 
 use super::discovery::{Candidate, Standing};
-use super::list::Challenge;
+use super::list::{CHALLENGES, Challenge};
 use super::pins::Pinned;
 use super::probe::{Probes, exits_silently, share_read};
 use super::slots::Slots;
@@ -122,9 +122,12 @@ impl<'s> Assignment<'s> {
             let nearest = parts.min_by_key(|(pinned, _)| {
                 pinned.part().zip(challenge.part()).map(|(a, b)| u32::from(a).abs_diff(b.into()))
             });
-            match nearest.filter(|_| is_requested && claim == Claim::Borrowed) {
-                Some(pinned) => stated(pinned),
-                None => chosen
+            match nearest.filter(|_| claim == Claim::Borrowed) {
+                Some(pinned) if is_requested => stated(pinned),
+                Some((pinned, solutions)) if challenge.has_runs_of(pinned) && challenge.id > pinned.id => {
+                    solutions.iter().map(|solution| entry(solution, claim, None)).collect()
+                }
+                _ => chosen
                     .iter()
                     .map(|chosen| entry(&chosen.candidate.solution, claim, chosen.candidate.foreign))
                     .collect(),
@@ -313,12 +316,18 @@ impl<'s> Assignment<'s> {
             return (inferred, vec![contender]);
         }
         // A solution to a later part also solves the earlier parts. A solution to an earlier part is tried
-        // only if the user named this challenge.
+        // only if the user named this challenge, or if only the targets differ.
         let (parts, wanted) =
             (|contender: &&Contender| contender.candidate.hint.parts.first().copied(), challenge.part());
         let later = of_workload().filter(|contender| parts(contender) > wanted).min_by_key(parts);
-        let earlier =
-            || of_workload().filter(|contender| is_requested && parts(contender).is_some()).max_by_key(parts);
+        let has_same_runs = |it: &&Contender| {
+            CHALLENGES.iter().any(|part| it.candidate.hint.names(part) && challenge.has_runs_of(part))
+        };
+        let earlier = || {
+            of_workload()
+                .filter(|it| is_requested && parts(it).is_some() || has_same_runs(it))
+                .max_by_key(parts)
+        };
         // As a last resort, probe the programs of other workloads, which may have kept earlier handlers.
         let is_handled = |contender: &&Contender| {
             self.probes(contender, challenge).is_some_and(|probes| probes.handled().contains(&number))

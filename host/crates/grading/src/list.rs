@@ -3,6 +3,7 @@
 use glomers_campaign::targets::{Figure, Target};
 use glomers_campaign::trial::spec::TestSpec;
 use glomers_checker::checker::Anomaly;
+use glomers_simulator::nemesis::{Fault, Faults};
 use glomers_simulator::results::Results;
 
 use super::partitions::Pattern;
@@ -273,6 +274,17 @@ impl Challenge {
 
     fn spec_with(&self, more: &str) -> TestSpec {
         format!("{} {more}", self.flags).parse().expect("the flags of a challenge are valid")
+    }
+
+    /// The faults that a solution must tolerate.
+    pub fn faults(&self) -> Faults {
+        let has_partitions = self.further.iter().any(|series| series.pattern != Pattern::None);
+        has_partitions.then_some(Fault::Partition).into_iter().collect()
+    }
+
+    /// Whether this is another part with the same runs, so that a solution of one may meet the targets of the other.
+    pub(super) fn has_runs_of(&self, other: &Challenge) -> bool {
+        self.flags == other.flags && !self.targets.is_empty()
     }
 
     /// The number that all parts of a workload share: 3 for `3c`.

@@ -128,7 +128,7 @@ impl Run {
             lines.extend(is_cut_short.then(|| {
                 format!("the run was stopped at {time}, because it had sent more than a whole run may")
             }));
-            (challenge.id, Miss { lines, help: targets::help(&targets, test, results) })
+            (challenge.id, Miss { lines, help: targets::help(&targets, test, &outcome) })
         };
         let misses = challenges.iter().filter(|_| verdict <= Grade::Missed).map(explain);
         let misses = BTreeMap::from_iter(misses.filter(|(_, miss)| !miss.lines.is_empty()));

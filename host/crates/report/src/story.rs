@@ -34,6 +34,9 @@ const MAX_LATE: usize = 20;
 /// failure appears at the end.
 const MAX_TIMELINE: usize = 100;
 
+/// How many lines a timeline for the terminal has for operations that make no anomaly.
+const MAX_OTHER_OPERATIONS: usize = 8;
+
 /// The maximum number of characters shown of a message body.
 const MAX_EXCERPT: usize = 120;
 
@@ -110,10 +113,52 @@ pub fn of(recording: &Recording) -> Vec<String> {
     }
 }
 
-/// Returns the timeline of a run of any length, one line for each of its [`events`]. The line for an event
+/// Returns the timeline of a run of any length, one line for each essential event. The line for an event
 /// about a message ends with an excerpt of the message's body.
 pub fn timeline(recording: &Recording) -> Vec<String> {
-    lines(recording, events(recording))
+    lines(recording, with_context(recording, essential(recording, main_events(recording))))
+}
+
+/// Merges operations that have the same line and no other event between them, and drops the earliest operations
+/// beyond `MAX_OTHER_OPERATIONS`. Those that make an anomaly stay as they are.
+fn essential(recording: &Recording, events: Vec<Event>) -> Vec<Event> {
+    let history = &recording.history;
+    let results: serde_json::Value = serde_json::from_str(&recording.results).unwrap_or_default();
+    let parts = results["violations"].as_array().into_iter().flatten().take(MAX_OTHER_OPERATIONS);
+    let parts = parts.flat_map(|it| it["involved"].as_array().into_iter().flatten().chain([it]));
+    let involved = BTreeSet::from_iter(parts.filter_map(|it| usize::try_from(it["op-index"].as_u64()?).ok()));
+    let line_of = |event: &Event| {
+        let (op, end) = (history.op(event.op?)?, history.completion_of(event.op?));
+        let is_other = !involved.contains(&op.index) && end.is_none_or(|end| !involved.contains(&end.index));
+        is_other.then(|| (history.node_of(op.process), notation::operation(&op, end)))
+    };
+    let (mut merged, mut places): (Vec<(Event, usize)>, _) = (Vec::new(), BTreeMap::new());
+    for event in events {
+        let Some(line) = line_of(&event) else {
+            places.clear();
+            merged.push((event, 0));
+            continue;
+        };
+        let place = *places.entry(line).or_insert(merged.len());
+        merged.extend((place == merged.len()).then_some((event, 0)));
+        merged[place].1 += 1;
+    }
+    let mut surplus =
+        merged.iter().filter(|(_, count)| *count > 0).count().saturating_sub(MAX_OTHER_OPERATIONS);
+    let is_dropped = |(_, count): &mut (Event, usize)| {
+        *count > 0 && surplus.checked_sub(1).inspect(|it| surplus = *it).is_some()
+    };
+    let dropped: usize = merged.extract_if(.., is_dropped).map(|(_, count)| count).sum();
+    let text = format!("({dropped} earlier operations are in the report)");
+    let times = |(event, count): (Event, usize)| match count {
+        0 | 1 => event,
+        _ => Event { text: format!("{}, {count} times", event.text), ..event },
+    };
+    (dropped > 0)
+        .then(|| Event { text, ..Event::new(0, "") })
+        .into_iter()
+        .chain(merged.into_iter().map(times))
+        .collect()
 }
 
 /// Returns the line that a timeline has for a note of the simulator.
@@ -174,8 +219,10 @@ pub fn events(recording: &Recording) -> Vec<Event> {
 /// otherwise timers and timeouts.
 fn with_context(recording: &Recording, mut events: Vec<Event>) -> Vec<Event> {
     let omitted = if events.len() > MAX_TIMELINE { events.len() - MAX_TIMELINE + 1 } else { 0 };
-    events.drain(..omitted);
-    let from_ns = if omitted > 0 { events[0].time_ns } else { 0 };
+    // A few operations stay, because they may make the anomaly.
+    let keeps_operations = events.iter().filter(|it| it.op.is_some()).count() <= MAX_SHORT_RUN_EVENTS;
+    let from_ns = if omitted > 0 { events[omitted].time_ns } else { 0 };
+    let omitted = events.extract_if(..omitted, |it| it.op.is_none() || !keeps_operations).count();
     let last_ns = recording.history.outlines().last().map_or(recording.about.load_ns(), |op| op.time_ns);
     let period_ns = from_ns..=last_ns.max(events.last().map_or(0, |event| event.time_ns));
     if recording.messages.has_segments() {

@@ -5,7 +5,7 @@ use glomers_checker::checker::verdict::Finding;
 use glomers_checker::checker::{Anomaly, Valid};
 use glomers_checker::history::History;
 use glomers_protocol::excerpt;
-use glomers_simulator::results::{Results, Verdict, suspected_restart};
+use glomers_simulator::results::{Results, Verdict};
 
 use super::findings::{Groups, counted, line};
 
@@ -97,7 +97,7 @@ pub fn describe_as(
     } = occasion;
     let mut text = title_and_findings(verdict, (workload, *nodes), results, history);
     let mut lines = Vec::from_iter(complaint.clone());
-    lines.extend(suspected_restart(&results.nodes).map(|restart| format!("note: {restart}")));
+    lines.extend(results.suspected_restarts().map(|restart| format!("note: {restart}")));
     let latency_note = latency_note(*latency_ms).filter(|_| results.valid != Valid::True && *nodes > 1);
     lines.extend(latency_note.map(|latency_note| format!("note: {latency_note}")));
     lines.push(match is_real_time {

@@ -98,8 +98,9 @@ impl<'a> Prospects<'a> {
         let load_ns = runner.test().time_limit_ns;
         let shown_ns = shown_ns(outcome, &problem);
         let more_ns = (MORE_OPERATIONS / runner.test().rate.max(0.1) * NS_PER_S as f64) as u64;
-        let until_ns = shown_ns.map_or(load_ns, |shown_ns| shown_ns + more_ns.max(MORE_NS));
-        let shown_ns = shown_ns.unwrap_or(load_ns);
+        let in_load_ns = shown_ns.filter(|shown_ns| *shown_ns <= outcome.run.load_ended_ns);
+        let until_ns = in_load_ns.map_or(load_ns, |shown_ns| shown_ns + more_ns.max(MORE_NS));
+        let shown_ns = shown_ns.unwrap_or(outcome.run.ended_ns.saturating_sub(outcome.run.load_began_ns));
         let mut test = Test { time_limit_ns: until_ns, ..runner.test().clone() };
         test.inspection.remembers = false;
         if let Some(faults) = faults_of(&test, &run.entries) {
@@ -278,7 +279,7 @@ fn is_jump(samples: &[Sample], step: usize) -> bool {
     height(samples, step) > LEAST_STEP && (next_low > high || next_high < low)
 }
 
-/// The time at which a problem first shows during the load, or `None` if only the final operations show it.
+/// The time at which a problem first shows, or `None` if only the final operations show it.
 fn shown_ns(outcome: &Outcome, problem: &Problem) -> Option<u64> {
     let Outcome { run, results, .. } = outcome;
     let found = results.violations.iter().filter(|finding| finding.problem() == *problem);
@@ -288,7 +289,7 @@ fn shown_ns(outcome: &Outcome, problem: &Problem) -> Option<u64> {
         Some(end) => (!end.is_final).then_some(end.time_ns),
         None => finding.time_ns,
     });
-    Some(shown.min()?.min(run.load_ended_ns))
+    shown.min()
 }
 
 /// The distinct times at which a node ran, a message moved or a fault began or ended, from the start of the

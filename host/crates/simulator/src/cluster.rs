@@ -70,8 +70,8 @@ pub struct Condition {
     pub version: [u8; 32],
     /// Whether that version has crashed, and the node could not roll back.
     pub is_degraded: bool,
-    /// Whether the last requested version has failed to take the state over.
-    pub has_rejected_state: bool,
+    /// What has kept the last requested version from running.
+    pub hindrance: glomers_runtime::node::shell::Hindrance,
 }
 
 /// How a node died.
@@ -169,6 +169,11 @@ pub trait Cluster {
     /// The version and the health of a simulated plugin.
     fn condition(&self, _node: usize) -> Condition {
         Condition::default()
+    }
+
+    /// Starts a copy of a build beside a running node, and saves its state. `None` if it does not start.
+    fn try_fresh(&mut self, _node: usize, _build: usize) -> Option<Result<(), String>> {
+        None
     }
 
     /// Names the handlers of a simulated plugin that have not ended. It does not change the run.

@@ -1,7 +1,7 @@
 //! Node logs. A plugin's log is a list of structured lines, and a process's log is its raw text. Only this
 //! file knows the line format of `node-logs/`.
 
-pub(super) mod exceptions;
+pub mod exceptions;
 pub(crate) mod warnings;
 
 use std::borrow::Cow;

@@ -1,6 +1,6 @@
 //! The data that the event loop collects about a run besides its history and its messages.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::inspection::visits::Visit;
 use crate::journal::MessageId;
@@ -44,6 +44,8 @@ pub(crate) struct Observations {
     /// The final state of each live node. It is empty unless a request to a running node timed out.
     pub waiting: BTreeMap<String, Waiting>,
     pub stalls: Vec<Stall>,
+    /// The `msg_id` of each call that timed out, by node. The host knows only those of plugins.
+    pub timed_out: BTreeMap<String, BTreeSet<u64>>,
     /// Whether the liveness check ended early, because the history had a certain violation.
     pub is_recovery_skipped: bool,
     /// Whether the nodes start with another seed, although one crashed during this run's start.

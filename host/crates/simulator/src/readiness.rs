@@ -9,7 +9,7 @@ use std::{fmt, iter};
 use glomers_checker::checker::Anomaly;
 use glomers_checker::checker::verdict::{Finding, InvolvedNode};
 use glomers_checker::history::Value;
-use glomers_protocol::quote;
+use glomers_protocol::{ErrorCode, quote};
 use glomers_services as services;
 use serde::{Serialize, Serializer};
 
@@ -130,6 +130,8 @@ pub enum Failure {
         request: Request,
         /// A description of the expected reply and of the error, with its code and text if present.
         error: String,
+        /// The type of the request, if the node has no handler for it.
+        unhandled: Option<String>,
     },
     /// The node died before it was ready.
     Died {
@@ -157,12 +159,18 @@ pub enum Failure {
     },
 }
 
+/// `kind`, if `reply` says that the node does not support that type of request.
+fn unhandled(reply: &Value, kind: &str) -> Option<String> {
+    (reply.get("code")?.as_i64()? == i64::from(ErrorCode::NOT_SUPPORTED.0)).then(|| kind.to_owned())
+}
+
 impl Failure {
     /// Classifies a reply to `init` that is not `init_ok`.
     pub(super) fn not_init_ok(body: &Value) -> Failure {
         let request = Request::Init;
         if let Some(error) = told_error(body) {
-            return Failure::Refused { request, error: format!("expected type init_ok, got {error}") };
+            let error = format!("expected type init_ok, got {error}");
+            return Failure::Refused { request, error, unhandled: unhandled(body, "init") };
         }
         let why = match body.get("type") {
             Some(kind) => format!("its type is {kind}, not \"init_ok\""),
@@ -172,10 +180,10 @@ impl Failure {
     }
 
     /// Classifies an invalid reply to the workload's setup request.
-    pub(super) fn malformed_setup(body: &Value, malformed: &Malformed) -> Failure {
+    pub(super) fn malformed_setup(kind: &str, body: &Value, malformed: &Malformed) -> Failure {
         let (request, why) = (Request::Setup, malformed.to_string());
         match told_error(body) {
-            Some(_) => Failure::Refused { request, error: why },
+            Some(_) => Failure::Refused { request, error: why, unhandled: unhandled(body, kind) },
             None => Failure::Answered { request, body: body.to_string(), why },
         }
     }
@@ -190,7 +198,7 @@ impl Failure {
             Failure::Answered { request, body, why } => {
                 format!("{node} sent an invalid reply to {request}: {why}: {}", quote(body))
             }
-            Failure::Refused { request, error } => {
+            Failure::Refused { request, error, .. } => {
                 format!("{node} sent an invalid reply to {request}: {error}")
             }
             Failure::Died { reason } => format!("{node} died before it was ready: {reason}"),

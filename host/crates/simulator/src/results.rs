@@ -33,13 +33,15 @@ use serde::Serialize;
 use super::failed_start::is_crash;
 use super::journal::NetStats;
 use super::liveness::LivenessResult;
+use super::readiness::Failure;
 use super::{Aborted, Run, Test};
 use crate::workload::{Errors, Workload};
 
+pub use self::causes::{Cause, CauseKind, late_replies};
 pub use self::doubt::unresponsive_node;
 pub use self::fault_coverage::is_harmless;
 pub use self::inside::{Assertions, BreachReport, BrokenReport, Invariants};
-pub use self::nodes::{CrashReport, Nodes, OffenceReport, SwapReport, suspected_restart};
+pub use self::nodes::{CrashReport, Nodes, OffenceReport, SwapReport};
 pub use self::verdict::{Conditions, StoredVerdict, Verdict, checker_doubt, is_limitation};
 
 /// The results of all checkers, as stored in `results.json`.
@@ -88,6 +90,9 @@ pub struct Results {
     pub unjudged: Vec<Finding>,
     /// Suspicious findings that do not make the run invalid.
     pub warnings: Vec<Finding>,
+    /// The causes of the most serious finding, the deepest first. A stored run has only their texts.
+    #[serde(skip)]
+    pub causes: Vec<Cause>,
     /// Whether service calls were made to fail, so that a correct node may reply with error 13.
     #[serde(skip)]
     has_failed_calls: bool,
@@ -182,6 +187,9 @@ impl Results {
             (Valid::Unknown, Valid::Unknown, Valid::Unknown);
         (self.workload, self.aborted) = (Checked::unknown(), Some(aborted.clone()));
         self.doubt = None;
+        if let Failure::Refused { unhandled: Some(kind), .. } = &aborted.failure {
+            self.causes.push(Cause::evident(CauseKind::Unhandled(kind.clone())));
+        }
         self
     }
 
@@ -229,7 +237,13 @@ impl Results {
         let logged =
             self.warnings.iter().filter(|warning| self.violations.is_empty() && causes::is_cause(warning));
         let logged = logged.flat_map(|warning| [&warning.text].into_iter().chain(&warning.details));
-        details.chain(&self.nodes.restart).chain(logged).map(String::as_str).collect()
+        details.chain(self.suspected_restarts()).chain(logged).map(String::as_str).collect()
+    }
+
+    /// Describes the restarts that may explain the gravest violation. They are not among its details.
+    pub fn suspected_restarts(&self) -> impl Iterator<Item = &String> {
+        let is_restart = |cause: &&Cause| matches!(cause.kind, CauseKind::Restart | CauseKind::LostSync);
+        self.causes.iter().filter(is_restart).flat_map(|cause| &cause.lines)
     }
 
     /// The warnings about replies that a client could not understand.

@@ -513,8 +513,12 @@ impl Cluster for SimulatedCluster<'_> {
         Condition {
             version: self.builds.get(*build).as_ref().unwrap_or(self.first_plugin(node)).version(),
             is_degraded: running.as_ref().is_some_and(|running| running.degradation().is_some()),
-            has_rejected_state: running.as_ref().is_some_and(shell::has_rejected_state),
+            hindrance: running.as_ref().map(shell::hindrance).unwrap_or_default(),
         }
+    }
+
+    fn try_fresh(&mut self, node: usize, build: usize) -> Option<Result<(), String>> {
+        shell::try_fresh(self.nodes[node].node.as_mut()?, &self.builds.get(build)?)
     }
 
     fn open_handlers(&mut self, node: usize, now_ns: u64) -> Option<String> {

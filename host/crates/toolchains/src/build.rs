@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::mpsc::channel;
 use std::time::Duration;
 
-use anyhow::{Result, anyhow};
+use anyhow::Result;
 use glomers_protocol::diagnostics::{self, Diagnostic};
 use glomers_protocol::{HOST, watch};
 use glomers_runtime::guest::draft::is_draft;
@@ -116,7 +116,8 @@ impl Build {
         };
         let text = format!("{output}{error:#}");
         if let Some(CompileError { name, .. }) = error.downcast_ref() {
-            error = anyhow!("{name} does not compile:\n\n{}", messages::first_error(&output));
+            error = messages::DoesNotCompile { name: name.clone(), messages: messages::first_error(&output) }
+                .into();
         }
         let is_current =
             |it: &Existing<'_>| it.freshness == Freshness::Unchanged && Inputs::recorded(source).is_some();

@@ -65,7 +65,7 @@ pub use self::layout::{
     existing_component, is_project, is_superseded, plugins_at, plugins_named, source_of, test_component,
 };
 pub use self::local_dependencies::patch_files;
-pub use self::messages::first_error;
+pub use self::messages::{DoesNotCompile, first_error};
 pub use self::profile::{Profile, has_checks};
 pub use self::program::go::node_source::go_plugins_below;
 pub use self::record::{Freshness, newer_source};

@@ -73,6 +73,39 @@ pub(crate) fn headline(output: &str) -> Option<String> {
     Some(parts.collect::<Vec<_>>().join(" "))
 }
 
+/// The error for code that does not compile, with the compiler's messages.
+#[derive(Debug)]
+pub struct DoesNotCompile {
+    /// The plugin or program.
+    pub name: String,
+    /// What the compiler printed.
+    pub messages: String,
+}
+
+impl DoesNotCompile {
+    /// What to do, with the first file and line that the compiler names. A warning may come before the error, so
+    /// messages with one have no certain place.
+    pub fn remedy(&self) -> String {
+        let place = |word: &str| {
+            let mut parts = word.trim_matches(['(', ')']).split(':');
+            let (file, line) = (parts.next()?, parts.next()?.parse::<u32>().ok()?);
+            let (_, extension) = file.rsplit_once('.')?;
+            extension.starts_with(char::is_alphabetic).then(|| format!("at {file}:{line}"))
+        };
+        let has_warning = self.messages.to_lowercase().contains("warning");
+        let place = self.messages.split_whitespace().find_map(place).filter(|_| !has_warning);
+        format!("correct the error {}, and run this command again", place.as_deref().unwrap_or("above"))
+    }
+}
+
+impl std::fmt::Display for DoesNotCompile {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{} does not compile:\n\n{}", self.name, self.messages)
+    }
+}
+
+impl std::error::Error for DoesNotCompile {}
+
 /// Extracts the first error from a compiler's output, with its excerpt of the source.
 pub fn first_error(output: &str) -> String {
     let lines: Vec<&str> = output.trim_end().trim_start_matches('\n').lines().collect();

@@ -216,7 +216,7 @@ fn linker(component: &Component) -> wasmtime::Result<Linker<Loading>> {
                 let mut environment = linker.instance(name)?;
                 environment
                     .func_wrap("get-environment", |_: Cx<'_>, ()| Ok((Vec::<(String, String)>::new(),)))?;
-                environment.func_wrap("get-arguments", |_: Cx<'_>, ()| Ok((Vec::<String>::new(),)))?;
+                environment.func_wrap("get-arguments", |_: Cx<'_>, ()| Ok((["plugin"].as_slice(),)))?;
             }
             _ => {}
         }

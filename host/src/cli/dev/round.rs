@@ -14,9 +14,9 @@ use glomers_campaign::{Campaign, Goal, Plan};
 use glomers_checker::checker::verdict::seconds;
 use glomers_checker::checker::{Problem, Valid};
 use glomers_protocol::HOST;
-use glomers_report::abort;
 use glomers_report::findings::{self, counted};
 use glomers_report::recording::Recording;
+use glomers_report::{abort, diagnosis};
 use glomers_runtime::guest::TrapCause;
 use glomers_search::MAX_EVENTS;
 use glomers_search::shrink::Candidate;
@@ -28,6 +28,7 @@ use rayon::iter::{IntoParallelIterator, ParallelIterator};
 
 use super::changes::Interrupt;
 use super::project::TestEntry;
+use crate::cli::host_test::replay::next_step;
 use crate::cli::host_test::scenarios::{self, Ready};
 use crate::cli::host_test::shrinking::Failure;
 use crate::cli::{build_log, host_test};
@@ -224,7 +225,7 @@ impl Rounds {
             // Ignore errors, since the user may have deleted the old run already.
             let _ = glomers_report::removal::remove_run(&old);
         }
-        let failure = Some(Failure::of(trial, &small));
+        let failure = Some(Failure { next_steps: next_step("debug", folder), ..Failure::of(trial, &small) });
         let recording = small.kept.recording.map(|recording| Box::new(|| Ok(recording)) as PendingRecording);
         Ok(Explanation { failure, recording })
     }
@@ -330,7 +331,7 @@ impl Job {
     /// target, or was expected to fail.
     fn reason(&self, test: &Test, verdict: Verdict, outcome: &Outcome) -> String {
         let criteria = &self.plan.criteria;
-        match (&outcome.results.aborted, &criteria.expect) {
+        let reason = match (&outcome.results.aborted, &criteria.expect) {
             _ if verdict == Verdict::Missed => {
                 targets::explain(&criteria.targets, test, outcome).join("\n    ")
             }
@@ -339,7 +340,9 @@ impl Job {
                 format!("{}: expected {expected}, but the run is valid", self.words)
             }
             _ => findings::reason("", &outcome.results, &outcome.run.history),
-        }
+        };
+        let help = diagnosis::help(&outcome.results) + &targets::help(&criteria.targets, test, outcome);
+        format!("{}\n{help}", reason.trim_end())
     }
 
     /// The command that runs a seed again.

@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::{Result, anyhow, bail};
+use anyhow::{Result, bail};
 use glomers_protocol::diagnostics::{self, Diagnostic};
 use glomers_toolchains::program::{self, Variant};
 use glomers_toolchains::{component_of, first_error, from_module, is_module, patch_files};
@@ -66,7 +66,9 @@ impl Subject {
             Code::Program(typed) => compiler_error(crate::cli::program::compile(typed, None)),
             Code::Server(server) => compiler_error(server.compile()),
         };
-        built.map_err(|error| anyhow!("{} does not compile:\n\n{error}", self.name))
+        built.map_err(|messages| {
+            glomers_toolchains::DoesNotCompile { name: self.name.clone(), messages }.into()
+        })
     }
 
     /// Sets a test's `--plugin` or `--program` to this subject, which must already be built.

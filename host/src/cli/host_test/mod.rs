@@ -3,7 +3,6 @@
 mod applicability;
 mod flags;
 mod inputs;
-mod misses;
 pub(super) mod output;
 mod plan;
 #[cfg_attr(not(unix), path = "../elsewhere/programs.rs")]

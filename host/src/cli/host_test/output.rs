@@ -23,8 +23,8 @@ use glomers_simulator::{Progress, Test, log};
 use glomers_toolchains::from_here;
 use serde_json::json;
 
+use super::Arguments;
 use super::replay::{next_step, report_step};
-use super::{Arguments, misses};
 use crate::cli::terminal::{
     self, Stream, mark_answer, note, note_details, print_line, print_next_steps, print_verbatim,
     set_next_step, with_spinner,
@@ -73,21 +73,21 @@ pub(in crate::cli) fn store_and_print(
     let conclusion = if missed.is_empty() { conclusion } else { missed_targets_line(&missed) };
     let explanation = if is_brief { Vec::new() } else { targets::explain(&missed, test, &outcome) };
     let challenge = arguments.challenge.as_ref().map(|id| format!("challenge {id}, "));
-    let brief = if challenge.is_some() { diagnosis::brief_for_challenge } else { diagnosis::brief };
+
     let title = challenge.unwrap_or_default() + description.lines().next().unwrap_or_default();
     let answer = match valid {
-        _ if !missed.is_empty() => format!("{title}\n{}", misses::brief(&missed, &explanation)),
+        _ if !missed.is_empty() => format!("{title}\n{}", brief_of_miss(&explanation)),
         Valid::False | Valid::Unknown => {
-            format!("{title}\n{}", brief(&outcome.results, &outcome.run.history))
+            format!("{title}\n{}", diagnosis::brief(&outcome.results, &outcome.run.history))
         }
         Valid::True => description.clone(),
     };
     let description = with_explanation(&description, &explanation);
-    let help = diagnosis::help(&outcome.results) + &targets::help(&missed, test, &outcome.results);
+    let help = diagnosis::help(&outcome.results) + &targets::help(&missed, test, &outcome);
     let print_verdict = || match &aborted {
         Some(aborted) => {
             let (headline, details) = (abort::headline(aborted), abort::details(aborted));
-            let details = details + &diagnosis::help_with_start(&headline);
+            let details = details + &help;
             mark_answer(&format!("{headline}\n{details}"), "");
             note(headline);
             if !is_brief && !details.is_empty() {
@@ -206,6 +206,12 @@ pub(super) fn missed_targets_line(missed: &[Target]) -> String {
 fn with_explanation(verdict: &str, explanation: &[String]) -> String {
     let (title, rest) = verdict.split_once('\n').unwrap_or((verdict, ""));
     format!("{title}\n{}{rest}", indented("  ", explanation))
+}
+
+/// The short form of missed targets, for the last screen: the miss and its cause.
+fn brief_of_miss(explanation: &[String]) -> String {
+    let label = |at: usize| *["  ", "  cause: "].get(at).unwrap_or(&"    ");
+    explanation.iter().enumerate().map(|(at, text)| findings::line(label(at), text)).collect()
 }
 
 /// An explanation with its first line after `prefix`, and its evidence indented below.

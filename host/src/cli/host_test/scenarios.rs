@@ -265,8 +265,8 @@ fn shows_more(options: &RunOptions) -> bool {
 // in their help.
 #[derive(Args)]
 pub(in crate::cli) struct Stored {
-    /// Run directory, such as store/latest, or a schedule file.
-    #[arg(value_name = "STORE_DIR|SCHEDULE")]
+    /// Run directory or schedule file.
+    #[arg(value_name = "STORE_DIR|SCHEDULE", default_value = "store/latest")]
     pub run: PathBuf,
 
     /// Plugin to run instead of the schedule's.

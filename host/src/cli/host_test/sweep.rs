@@ -70,7 +70,7 @@ pub(super) fn run(
                     let text = describe(plan, test, run);
                     let results = &run.outcome.results;
                     let help =
-                        diagnosis::help(results) + &targets::help(&plan.criteria.targets, test, results);
+                        diagnosis::help(results) + &targets::help(&plan.criteria.targets, test, &run.outcome);
                     let worst = &mut collect().worst;
                     if Some(run.verdict) >= *worst {
                         *worst = Some(run.verdict);

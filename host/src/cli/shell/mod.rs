@@ -210,7 +210,7 @@ fn own_test(project: &Path) -> Result<Option<ProjectTest>> {
 }
 
 /// The options of a test, except for the load and the faults, which the user types. A challenge gives only its
-/// workload with its options and the plugin's settings, and its node count if that is one.
+/// workload with its options and the plugin's settings, and its nodes.
 fn defaults_of(test: &ProjectTest) -> Result<TestSpec> {
     let spec = &test.flags.spec;
     if test.challenge.is_none() {
@@ -218,9 +218,7 @@ fn defaults_of(test: &ProjectTest) -> Result<TestSpec> {
     }
     let mut defaults: TestSpec = format!("-w {}", quoted(&spec.workload)).parse()?;
     (defaults.settings, defaults.workload_flags) = (spec.settings.clone(), spec.workload_flags.clone());
-    if spec.node_count == Some(1) {
-        defaults.nodes = vec!["n1".to_owned()];
-    }
+    defaults.node_count = spec.node_count;
     Ok(defaults)
 }
 

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use anyhow::Result;
 use glomers_campaign::shell::Conclusion;
 use glomers_campaign::verdict::Verdict;
-use glomers_report::{abort, verdict};
+use glomers_report::{abort, diagnosis, verdict};
 use glomers_toolchains::from_here;
 
 use crate::cli::terminal::{has_keyboard, lock, note, print_line};
@@ -51,6 +51,7 @@ impl Verdicts {
         }
         self.has_failed.fetch_or(verdict.is_failure(), Relaxed);
         *lock(&self.last) = Some(verdict);
+        let help = diagnosis::help(results);
         let kept = conclusion.store()?;
         // The name of the directory contains the time, and a script's output must depend only on its seed.
         let folder = if has_keyboard() || kept.latest.is_err() { kept.folder } else { latest };
@@ -59,7 +60,7 @@ impl Verdicts {
         let (files, last_words) = (from_here(&folder), last_words.unwrap_or_default());
         let _ = print_line(&match is_previous {
             true => format!("the previous run: {text}\n{}", next.trim_end()),
-            false => format!("{}\n  files: {files}\n{next}{last_words}", tested::line()),
+            false => format!("{}\n  files: {files}\n{help}{next}{last_words}", tested::line()),
         });
         Ok(())
     }

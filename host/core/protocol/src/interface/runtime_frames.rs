@@ -134,7 +134,8 @@ pub(super) fn is_c_runtime(name: &str) -> bool {
 // Python
 
 /// Path fragments that identify Python's generated bindings, standard library and installed packages.
-const PYTHON: &str = "wit_world componentize_py /python3. /lib/python /site-packages/ <frozen";
+const PYTHON: &str =
+    "wit_world componentize_py _glomers_main.py /python3. /lib/python /site-packages/ <frozen";
 
 /// The packages of the SDK and of the shim for programs.
 const PYTHON_PACKAGES: &str = "glomers/ _simulator/";

@@ -289,7 +289,10 @@ impl<E: Environment> Node<E> {
         if inbox.keep(&message.src, message.body, arrived_ns) {
             return Ok(());
         }
-        let text = format!("dropped a message from {}: too many messages arrived before init", message.src);
+        let text = format!(
+            "dropped a message from {}: too many messages arrived before init, more than the limit of 64 MiB",
+            message.src
+        );
         self.log(Level::Warn, &text);
         Ok(())
     }

@@ -188,17 +188,28 @@ pub fn check_swap_invariants<E: Environment>(node: &mut Node<E>) -> Result<(), &
 
 /// What `host shell` needs from a simulated node: swaps that edit the state, and the reasons for failures.
 pub mod shell {
-    use crate::guest::{Guest, Trap};
+    use crate::guest::{Guest, Plugin, Trap};
     pub use crate::node::swap::handover::plan::{Reload, StateEditor};
-    pub use crate::node::swap::keeps_data;
     use crate::node::swap::recovery::probation;
+    pub use crate::node::swap::{Hindrance, keeps_data};
+
     use crate::node::swap::saving::list_work;
     use crate::node::task_names::summarize;
     use crate::node::{Environment, Node};
 
-    /// Whether the last requested version was refused because of what it would do to the data.
-    pub fn has_rejected_state<E: Environment>(node: &Node<E>) -> bool {
-        node.swap.has_rejected_state
+    /// What has kept the last requested version from running.
+    pub fn hindrance<E: Environment>(node: &Node<E>) -> Hindrance {
+        node.swap.hindrance
+    }
+
+    /// Starts a copy of `plugin` as on a new node, and saves its state. `None` if it does not start.
+    pub fn try_fresh<E: Environment>(node: &mut Node<E>, plugin: &Plugin) -> Option<Result<(), String>> {
+        node.runner.with_fresh(plugin, |instance| {
+            Some(match plugin.can_migrate() {
+                true => instance.snapshot().unwrap_or_else(|trap| Err(trap.reason)).map(drop),
+                false => Err("it does not export `migrate`".to_owned()),
+            })
+        })
     }
 
     /// Names the handlers that have not ended, if there are any.

@@ -136,7 +136,10 @@ impl Termination {
                 }
             },
             Termination::StackOverflow => {
-                "stack overflow: infinite recursion, or too much data on the stack".to_owned()
+                let limit = if toolchain == Toolchain::Interpreter { "4 MiB" } else { "512 KiB" };
+                format!(
+                    "stack overflow: infinite recursion, or too much data on the stack, whose limit is {limit}"
+                )
             }
             Termination::Timeout => format!(
                 "one event took longer than {event_timeout:?}; look for an infinite loop, or raise \
@@ -187,6 +190,10 @@ fn root_cause(error: &wasmtime::Error) -> String {
             format!("the plugin called {import}; {NO_ASYNC}")
         }
         Some((import, _)) => format!("the sandbox does not provide {import}"),
+        // Wasmtime has no public type for this error.
+        None if cause.contains("fuel allocated for hostcalls") => {
+            "the plugin passed more than the limit of 128 MiB to the host at once, as in one batch of disk writes".to_owned()
+        }
         None => cause,
     }
 }

@@ -207,7 +207,7 @@ fn link_streams<H: Surroundings + ?Sized>(streams: &mut Interface<'_, H>) -> Res
 
 fn link_environment<H: Surroundings + ?Sized>(environment: &mut Interface<'_, H>) -> Result<()> {
     environment.func_wrap("get-environment", |_: Cx<'_, H>, ()| Ok((Vec::<(String, String)>::new(),)))?;
-    environment.func_wrap("get-arguments", |_: Cx<'_, H>, ()| Ok((Vec::<String>::new(),)))?;
+    environment.func_wrap("get-arguments", |_: Cx<'_, H>, ()| Ok((["plugin"].as_slice(),)))?;
     environment.func_wrap("get-initial-cwd", |_: Cx<'_, H>, ()| Ok((None::<String>,)))?;
     environment.func_wrap("initial-cwd", |_: Cx<'_, H>, ()| Ok((None::<String>,)))
 }

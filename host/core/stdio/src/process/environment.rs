@@ -22,6 +22,8 @@ pub struct Process {
     log: Log,
     data: Data,
     disk: Option<NodeDisk>,
+    /// Whether the last attempt to open the disk has failed.
+    lacks_disk: bool,
     /// Set for a node of a real service: the names of its outside services.
     outside_services: Option<Vec<String>>,
     /// What the driver knows of the services' formats. It stays empty if the driver has no services.
@@ -79,6 +81,7 @@ impl Process {
             log,
             data,
             disk: None,
+            lacks_disk: false,
             outside_services: None,
             formats: Formats::default(),
         }
@@ -119,7 +122,7 @@ impl Process {
     /// Logs the trap that ended the plugin. `occasion` describes what the node was doing, such as "on a
     /// timer".
     pub(super) fn report(&mut self, node: &str, occasion: &str, trap: &Trap) {
-        let is_disk_failure = file_disk(self).is_some_and(|disk| disk.has_failed());
+        let is_disk_failure = self.lacks_disk || file_disk(self).is_some_and(|disk| disk.has_failed());
         let mut log = |line: &str| self.log(node, Level::Error, Origin::Host, line);
         if !is_disk_failure && trap.cause != Some(glomers_runtime::sandbox::TrapCause::Unsupported) {
             log(&format!("the plugin crashed {occasion}:"));
@@ -173,6 +176,7 @@ impl Environment for Process {
 
     fn disk(&mut self, node: &str) -> Result<&mut dyn Disk, String> {
         if self.disk.is_none() {
+            self.lacks_disk = true;
             let Data { directory, limits } = &self.data;
             self.disk = Some(match directory {
                 None if self.outside_services.is_some() => {
@@ -209,6 +213,7 @@ impl Environment for Process {
                 }
             });
         }
+        self.lacks_disk = false;
         Ok(match self.disk.as_mut().expect("it has just been opened") {
             NodeDisk::File(file_disk) => file_disk,
             NodeDisk::Memory(memory) => memory,

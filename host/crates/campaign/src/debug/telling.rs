@@ -52,8 +52,19 @@ pub fn happened(track: &Track, event: usize) -> Vec<String> {
         };
         lines.push(format!("    {content}"));
     }
-    let states = [event, event + 1].map(|place| track.state(place, turn.node));
-    lines.extend(changes(states[0].as_deref(), states[1].as_deref()));
+    let is_init = |later: &Turn| {
+        later.node == turn.node
+            && matches!(later.cause, Cause::Message(it) if track.recording.messages.kind(it) == "init")
+    };
+    let restart =
+        (turn.cause == Cause::End).then(|| track.turns()[event..].iter().position(is_init)).flatten();
+    let states = [event, event + restart.unwrap_or(0) + 1].map(|place| track.state(place, turn.node));
+    let changes = changes(states[0].as_deref(), states[1].as_deref());
+    if let Some(later) = restart.filter(|_| states[0].is_some()) {
+        let effect = if changes.is_empty() { "restores the same state" } else { "changes:" };
+        lines.push(format!("    its restart at {} {effect}", moment(track.time_ns(event + later + 1))));
+    }
+    lines.extend(changes);
     lines
 }
 

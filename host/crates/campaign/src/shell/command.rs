@@ -32,7 +32,7 @@ Faults (without `for`, a cut lasts until `heal`, and the others one second)
   restore AGE NODE… [for MS]      restart nodes on disks that are AGE ms old
   heal                   end all faults
 Inspection
-  state [NODE|SERVICE…]  print the state of nodes and services
+  state [NODE|SERVICE…]  print their state; `state n1 FIELD` prints one field
   status                 print the status line
   trace [on|off|NODE…]   show or hide messages as they arrive
 The run (saving a source file swaps all nodes, or none)
@@ -85,13 +85,20 @@ impl Session<'_, '_> {
             ("heal", []) if self.live.faults().is_empty() => self.console.inform("no fault is active"),
             ("heal", []) => self.live.heal(),
             ("state", []) => {
-                (0..names.len()).for_each(|node| self.print_state(node));
+                (0..names.len()).for_each(|node| self.print_state(node, None));
                 SERVICES.iter().for_each(|service| self.print_service(service, false));
+            }
+            ("state", [node, field])
+                if names.iter().any(|it| it == node)
+                    && !SERVICES.contains(field)
+                    && faults::node(field, names).is_err() =>
+            {
+                self.print_state(faults::node(node, names)?, Some(field));
             }
             ("state", _) => {
                 let (services, nodes): (Vec<_>, Vec<_>) =
                     words.iter().partition(|word| SERVICES.contains(word));
-                faults::nodes(&nodes, names)?.into_iter().for_each(|node| self.print_state(node));
+                faults::nodes(&nodes, names)?.into_iter().for_each(|node| self.print_state(node, None));
                 services.into_iter().for_each(|service| self.print_service(service, true));
             }
             ("status", []) => self.console.print(&[self.status()]),

@@ -12,6 +12,7 @@ mod lines;
 mod news;
 mod rollout;
 mod session;
+mod stacks;
 mod status;
 
 use std::path::{Path, PathBuf};

@@ -11,6 +11,7 @@ use glomers_simulator::log::{Level, Line, Origin};
 
 use super::Console;
 use super::failures::Failures;
+use super::stacks::Stacks;
 use super::status::Window;
 use crate::debug::telling::{moment, short};
 
@@ -20,6 +21,7 @@ pub(super) struct Reporter {
     pub traced: Vec<String>,
     pub window: Window,
     failures: Failures,
+    pub stacks: Stacks,
     /// The outcomes of the nodes' swaps. They are held until all nodes have finished, and then summarized.
     swaps: Vec<Swap>,
     /// The first warning that a node logged about a successful swap in `swaps`.
@@ -38,6 +40,8 @@ impl Reporter {
         for (node, fields) in resets {
             self.resets.entry(fields).or_default().push(node);
         }
+        let events = logs.chunk_by(|line, next| (&line.node, line.time_ns) == (&next.node, next.time_ns));
+        logs = events.flat_map(|lines| self.stacks.shorten(lines)).collect();
         if let Some(seen) = &mut self.checked_warnings {
             let is_warning = |line: &Line| line.origin != Origin::Host && line.level == Level::Warn;
             logs.retain(|line| !is_warning(line) || seen.insert((line.node.to_string(), line.text.clone())));
@@ -53,7 +57,10 @@ impl Reporter {
         console.print(&Vec::from_iter(lines));
         failures.iter().flatten().for_each(|line| console.inform(line));
         for crash in deaths {
-            console.print(&Vec::from_iter(crash.death.details.iter().map(|frame| format!("    {frame}"))));
+            if self.stacks.is_new(&crash.death.details) {
+                console
+                    .print(&Vec::from_iter(crash.death.details.iter().map(|frame| format!("    {frame}"))));
+            }
             console.inform(&format!("{} has crashed; a save, `swap` or `fresh` starts it again", crash.node));
         }
         for breach in breaches.iter().filter(|breach| breach.undecided.is_none()) {
@@ -76,18 +83,13 @@ impl Reporter {
         self.swaps.push(swap);
     }
 
-    /// Prints a summary of the saved swap outcomes, and returns the nodes that refused. `is_check` means that
-    /// they refused during the pre-swap check, so that no node has swapped.
-    pub fn report_swaps(&mut self, console: &mut dyn Console, is_check: bool) -> Vec<String> {
+    /// Prints a summary of the successful swaps, and returns the others.
+    pub fn report_swaps(&mut self, console: &mut dyn Console) -> Vec<Swap> {
         self.swaps.sort_by_key(|swap| (swap.node.len(), swap.node.clone()));
         let (done, refused): (Vec<_>, Vec<_>) = self.swaps.drain(..).partition(|swap| swap.outcome.is_ok());
         let names = |swaps: &[Swap]| Vec::from_iter(swaps.iter().map(|swap| &*swap.node)).join(", ");
-        if let Some(Err(reason)) = refused.first().map(|swap| &swap.outcome) {
+        if !refused.is_empty() {
             self.checked_warnings = None;
-            let (nodes, scope) = (names(&refused), if is_check { " on all nodes" } else { "" });
-            console.inform(&format!(
-                "{nodes} refused the swap, so the old plugin keeps running{scope}: {reason}"
-            ));
         }
         if !done.is_empty() {
             let warning = self.warning.take().map(|line| format!("; warning: {} {}", line.node, line.text));
@@ -99,7 +101,7 @@ impl Reporter {
             self.checked_warnings = None;
             console.inform(&format!("swapped {}{resets}{}", names(&done), warning.unwrap_or_default()));
         }
-        refused.into_iter().map(|swap| swap.node).collect()
+        refused
     }
 
     fn trace(&self, journal: &Journal, event: &Moment) -> Option<(i64, String)> {

@@ -3,13 +3,19 @@
 
 use std::fs;
 
+use glomers_protocol::excerpt;
 use glomers_runtime::guest::{is_interpreted, producers};
 use glomers_runtime::node::Otherwise;
+use glomers_runtime::node::shell::Hindrance;
+use glomers_simulator::Swap;
 use glomers_simulator::live::News;
 use glomers_simulator::nemesis::{FaultAction, SwapMode, SwapOrder, Targets};
 use glomers_simulator::versions::Version;
 
 use super::session::Session;
+
+/// The most characters of a plugin's text that a message quotes.
+const MAX_REASON: usize = 400;
 
 /// The latest swap that the user has asked for.
 pub(super) struct Rollout {
@@ -17,6 +23,7 @@ pub(super) struct Rollout {
     nodes: Vec<usize>,
     /// The number by which the schedule refers to the build.
     number: usize,
+    is_reset: bool,
     /// The nodes that have not passed the pre-swap check yet. Each entry holds the node's index, and whether
     /// the node has refused the swap. `None` once the swap itself has begun.
     unchecked: Option<Vec<(usize, bool)>>,
@@ -25,7 +32,7 @@ pub(super) struct Rollout {
 impl Rollout {
     /// Returns the initial state, in which all nodes run `build` and no swap is pending.
     pub fn complete(build: Version, nodes: usize) -> Rollout {
-        Rollout { build, nodes: (0..nodes).collect(), number: 1, unchecked: None }
+        Rollout { build, nodes: (0..nodes).collect(), number: 1, is_reset: false, unchecked: None }
     }
 
     /// Whether the rollout is still in its pre-swap checks, so that no node has been ordered to swap yet.
@@ -45,7 +52,9 @@ impl Session<'_, '_> {
         let may_refuse = mode == SwapMode::Plain && self.plan.spec.setup().otherwise == Otherwise::Refuse;
         let unchecked = (may_refuse && nodes.len() > 1 && !running.is_empty())
             .then(|| running.iter().map(|node| (*node, false)).collect());
-        self.rollout = Rollout { build, nodes, number, unchecked };
+        self.rollout =
+            Rollout { build, nodes, number, is_reset: matches!(mode, SwapMode::Reset(_)), unchecked };
+        self.reporter.stacks = Default::default();
         self.reporter.checked_warnings = self.rollout.is_checking().then(Default::default);
         if self.rollout.is_checking() { self.order(running, SwapMode::Check) } else { self.install(mode) }
     }
@@ -87,16 +96,40 @@ impl Session<'_, '_> {
         self.live.act(FaultAction::SwapTo(Targets { share: None, nodes }, order));
     }
 
-    /// Prints the outcomes of the nodes' swaps. If a node rejected the old state as incompatible, also
-    /// explains how to reset or convert the state.
+    /// Prints the outcomes of the nodes' swaps. A refusal ends with what to do next.
     pub fn report_swaps(&mut self) {
-        let refusing = self.reporter.report_swaps(self.console, self.rollout.is_checking());
-        let mut nodes = self.shell.nodes.iter().enumerate().filter(|(_, name)| refusing.contains(name));
-        if nodes.any(|(node, _)| self.live.condition(node).has_rejected_state) {
-            self.console.inform(&format!(
-                "To swap anyway, type `reset`, which resets the fields that do not fit. To keep their data, increase \
-                 the state's version and {}.",
+        let refused = self.reporter.report_swaps(self.console);
+        let Some(Swap { node, outcome: Err(reason), .. }) = refused.first() else { return };
+        let node = self.shell.nodes.iter().position(|name| name == node).unwrap_or_default();
+        let names = Vec::from_iter(refused.iter().map(|swap| &*swap.node)).join(", ");
+        let hindrance = self.live.condition(node).hindrance;
+        let scope = if self.rollout.is_checking() { " on all nodes" } else { "" };
+        self.console.inform(&match hindrance {
+            Hindrance::Wait => format!("{names} cannot swap yet: {reason}"),
+            _ => format!("{names} refused the swap, so the old plugin keeps running{scope}: {reason}"),
+        });
+        let starts = self.live.try_fresh(node, self.rollout.number).is_some() || !self.live.is_running(node);
+        let fresh = match self.rollout.build == self.sources.latest {
+            true => "`fresh`",
+            false => "`swap` with this plugin and no node, and then `fresh`",
+        };
+        self.console.inform(&match hindrance {
+            _ if !starts => "This build does not start on an empty node either. Correct it, and save the file.".to_owned(),
+            Hindrance::State if !self.rollout.is_reset => format!(
+                "To keep the data, increase the state's version and {}. To discard the fields that do not fit, type `reset`.",
                 way_to_convert(&self.rollout.build)
+            ),
+            _ => format!("To run this build on empty nodes now, type {fresh}."),
+        });
+    }
+
+    /// Says if the nodes' state cannot be saved, so that every swap will be refused.
+    pub fn check_state(&mut self) {
+        let may_refuse = self.plan.spec.setup().otherwise == Otherwise::Refuse;
+        if let Some(Err(reason)) = may_refuse.then(|| self.live.try_fresh(0, self.rollout.number)).flatten() {
+            self.console.inform(&format!(
+                "this plugin cannot save its state, so type `fresh` after each edit: {}",
+                excerpt(&reason, MAX_REASON)
             ));
         }
     }

@@ -5,7 +5,7 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
-use glomers_protocol::excerpt;
+use glomers_protocol::{excerpt, json};
 use glomers_simulator::nemesis::{FaultAction, SwapMode};
 use glomers_simulator::versions::Version;
 use glomers_simulator::workload::none;
@@ -16,6 +16,7 @@ use super::rollout::Rollout;
 use super::{Console, Input, Sequel, Shell};
 use crate::Plan;
 use crate::debug::faults::{DEFAULT_DURATION_MS, FaultCommand};
+use crate::debug::telling::short;
 
 /// The maximum virtual time to simulate between two checks for input. If the simulation is slower than real
 /// time, virtual time falls behind instead of catching up.
@@ -29,6 +30,9 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The maximum number of characters of a service's data that the `state` command prints.
 const MAX_STATE_CHARS: usize = 1 << 20;
+
+/// The most bytes of a node's state that a terminal shows without abbreviating its fields.
+const MAX_TYPED_STATE: usize = 600;
 
 /// The configuration and the builds with which the next run starts.
 pub(super) struct Sources {
@@ -74,6 +78,7 @@ impl<'s, 't> Session<'s, 't> {
         let (Test { workload, seed, .. }, nodes) = (&self.plan.trial.test, self.shell.nodes.join(", "));
         self.console.inform(&format!("{workload} on {nodes}, seed {seed}; type `help` for the commands"));
         self.report();
+        self.check_state();
         while self.is_running() {
             let input = self.console.input(true);
             if self.console.is_interactive() {
@@ -160,8 +165,21 @@ impl<'s, 't> Session<'s, 't> {
         self.live.begin_fault(label, action, duration_ms.map(|ms| ms * 1_000_000));
     }
 
-    pub fn print_state(&mut self, node: usize) {
-        let state = self.live.state(node);
+    /// Prints a node's state, or one top-level field of it. On a terminal, a long state is shortened.
+    pub fn print_state(&mut self, node: usize, field: Option<&str>) {
+        let name = &self.shell.nodes[node];
+        let state = self.live.state(node).map(|state| match field {
+            Some(field) => json::field(&state, field).unwrap_or("no such field").to_owned(),
+            None if self.console.is_interactive()
+                && state.len() > MAX_TYPED_STATE
+                && state.starts_with('{') =>
+            {
+                let mut fields = Vec::new();
+                let _ = json::scan_object(&state, |it| fields.push(short(&state[it.span])));
+                format!("{{{}}}  (`state {name} FIELD` prints a whole field)", fields.join(","))
+            }
+            None => state,
+        });
         let why = if self.live.is_running(node) { "does not export `inspect`" } else { "is not running" };
         self.print_for(node, &state.unwrap_or_else(|| format!("no state: the plugin {why}")));
     }

@@ -9,6 +9,7 @@ use glomers_protocol::{excerpt, is_client};
 use glomers_report::findings::counted;
 use glomers_report::traffic::{Arrival, Role, Spread, Trace, Traffic, TypeCount};
 use glomers_simulator::journal::Happening;
+use glomers_simulator::results::late_replies;
 use glomers_simulator::{Run, Test};
 
 use super::{Figure, Target};
@@ -29,7 +30,10 @@ pub(super) fn lines(missed: &[Target], test: &Test, Outcome { run, results, .. }
     let checked = results.workload.result.get();
     let traffic = Traffic::of(&run.journal, test.workload.name(), &test.options.nodes, checked);
     let misses = |figure| missed.iter().any(|target| target.figure == figure);
-    let mut lines = counts(&traffic, run.history.requests().count());
+    let mut lines = late_replies(run).map(|cause| cause.lines).unwrap_or_default();
+    if misses(Figure::MsgsPerOp) {
+        lines.extend(counts(&traffic, run.history.requests().count()));
+    }
     let unadjusted = results.net.servers.msgs_per_op;
     if misses(Figure::MsgsPerOp) && unadjusted.is_some_and(|raw| Figure::MsgsPerOp.of(results) > raw) {
         lines.push("msgs-per-op is higher than that because failed operations do not count".to_owned());
@@ -45,7 +49,7 @@ pub(super) fn lines(missed: &[Target], test: &Test, Outcome { run, results, .. }
         lines.push(format!("values cannot be traced: {reason}"));
     }
     let Some(trace) = traffic.trace.filter(|trace| trace.delivered > 0) else { return lines };
-    lines.push(redundancy(&trace));
+    lines.extend(misses(Figure::MsgsPerOp).then(|| redundancy(&trace)));
     let spread = |role| trace.spreads.iter().find(|spread| spread.role == role);
     if let Some(median) = spread(Role::Median).filter(|_| misses(Figure::StableMedianMs)) {
         lines.push(summary("a typical value", median));

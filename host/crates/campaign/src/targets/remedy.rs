@@ -1,17 +1,23 @@
 //! Chooses one remedy for the targets that a run has missed.
 
-use glomers_report::findings::line;
+use glomers_checker::checker::Anomaly;
+use glomers_report::diagnosis::labelled;
 use glomers_report::traffic::spreads_values;
 use glomers_simulator::Test;
-use glomers_simulator::results::Results;
+use glomers_simulator::results::late_replies;
 
 use super::{Figure, Target, in_force};
+use crate::trial::Outcome;
 
 /// The line with a remedy. It is empty if no missed target was measured.
-pub fn help(targets: &[Target], test: &Test, results: &Results) -> String {
+pub fn help(targets: &[Target], test: &Test, Outcome { run, results, .. }: &Outcome) -> String {
     let is_missed = |it: &&Target| it.is_missed(results) && it.figure.of(results).is_finite();
     let missed = Vec::from_iter(in_force(targets).filter(is_missed).map(|it| it.figure));
-    remedy(&missed, spreads_values(test.workload.name())).map(|it| line("  help: ", it)).unwrap_or_default()
+    let usual = remedy(&missed, spreads_values(test.workload.name()));
+    labelled(usual.and_then(|usual| match late_replies(run) {
+        Some(cause) => cause.remedy(Anomaly::NetTimeout),
+        None => Some(usual.to_owned()),
+    }))
 }
 
 fn remedy(missed: &[Figure], spreads_values: bool) -> Option<&'static str> {

@@ -20,6 +20,7 @@ pub(crate) struct Call<'j> {
     /// Whether the network dropped the request.
     pub is_dropped: bool,
     pub reply: Option<MessageId>,
+    pub replied_ns: Option<u64>,
     pub reply_delivery: Option<Arrival>,
 }
 
@@ -59,7 +60,9 @@ pub(crate) fn since(journal: &Journal, first: MessageId) -> Vec<Call<'_>> {
             let [src, dest] = [ends.src, ends.dest].map(|name| journal.names()[name as usize].as_str());
             let id = |name| json::field(body, name).filter(|id| *id != "null");
             if let Some(answered) = id("in_reply_to").and_then(|id| open.remove(&key(dest, src, id))) {
-                answered.iter().for_each(|at| calls[*at].reply = Some(message));
+                answered.iter().for_each(|at| {
+                    (calls[*at].reply, calls[*at].replied_ns) = (Some(message), Some(time_ns))
+                });
                 in_flight.insert(message, answered[0]);
                 continue;
             }
@@ -69,7 +72,7 @@ pub(crate) fn since(journal: &Journal, first: MessageId) -> Vec<Call<'_>> {
             if let Some(id) = id("msg_id").filter(|_| !is_reply && !is_client(dest)) {
                 open.entry(key(src, dest, id)).or_default().push(calls.len());
                 in_flight.insert(message, calls.len());
-                let (delivery, is_misaddressed, reply, reply_delivery) = Default::default();
+                let (delivery, is_misaddressed, reply, replied_ns, reply_delivery) = Default::default();
                 let sent_ns = time_ns;
                 calls.push(Call {
                     message,
@@ -81,6 +84,7 @@ pub(crate) fn since(journal: &Journal, first: MessageId) -> Vec<Call<'_>> {
                     is_misaddressed,
                     is_dropped: false,
                     reply,
+                    replied_ns,
                     reply_delivery,
                 });
             }

@@ -7,7 +7,7 @@ use std::borrow::Cow;
 use glomers_protocol::excerpt;
 use glomers_protocol::interface::LastWords;
 
-use super::Log;
+use super::{Entry, Level, Log, Origin};
 
 /// The most characters that are kept of an exception's reason or of a stack frame.
 const MAX_TEXT: usize = 200;
@@ -63,6 +63,10 @@ const FAILED_RPC: &[&str] = &[
     "rpcexception",
 ];
 
+/// Words that make a line an error, whatever its level.
+const ERROR_WORDS: &[&str] =
+    &["cannot", "could not", "error", "failed", "invalid", "unable", "unexpected", "unsupported"];
+
 /// Exceptions that stop a task or a process on purpose, in lower case and with only their letters.
 const STOPPED: &[&str] = &[
     "cancellederror",
@@ -76,11 +80,13 @@ const STOPPED: &[&str] = &[
 
 /// An exception in a log.
 #[derive(Debug)]
-pub(crate) struct Exception {
+pub struct Exception {
+    /// The index of its first line.
+    pub line: usize,
     /// When the exception was logged, in nanoseconds since the load began. The log of a real process has no
     /// times.
     pub time_ns: Option<i64>,
-    pub severity: Severity,
+    pub(crate) severity: Severity,
     /// The exception's type and message, in one line.
     pub reason: String,
     /// The stack frames, innermost first.
@@ -109,7 +115,7 @@ struct Parsed {
 }
 
 /// The exceptions in the log of `node`, in order. Failed RPCs are left out unless they were not caught.
-pub(crate) fn find<'a>(log: &'a Log, node: &str) -> impl Iterator<Item = Exception> + use<'a> {
+pub fn find<'a>(log: &'a Log, node: &str) -> impl Iterator<Item = Exception> + use<'a> {
     let lines: Vec<Cow<'a, str>> = match log {
         Log::Lines(lines) => lines.iter().map(|line| without_colours(&line.text)).collect(),
         Log::Text(text) => text.lines().map(|line| without_colours(without_prefix(line, node))).collect(),
@@ -130,9 +136,31 @@ pub(crate) fn find<'a>(log: &'a Log, node: &str) -> impl Iterator<Item = Excepti
             let Some(severity) = severity(&parsed.reason, is_uncaught) else { continue };
             let time_ns = log.lines().get(first).map(|line| line.time_ns);
             let frames = parsed.frames.iter().map(|frame| one_line(frame)).collect();
-            return Some(Exception { time_ns, severity, reason: one_line(&parsed.reason), frames });
+            return Some(Exception {
+                line: first,
+                time_ns,
+                severity,
+                reason: one_line(&parsed.reason),
+                frames,
+            });
         }
         None
+    })
+}
+
+/// The lines in which a program reports an error without an exception. Failed RPCs are left out.
+pub(crate) fn errors<'a>(log: &'a Log, node: &'a str) -> impl Iterator<Item = String> + use<'a> {
+    log.entries(node).filter_map(|entry| {
+        let (text, level) = match &entry {
+            Entry::Line(line) if line.origin == Origin::Host => return None,
+            Entry::Line(line) => (&*line.text, (line.origin == Origin::Plugin).then_some(line.level)),
+            Entry::Text(text) => (*text, None),
+        };
+        let words = head(text).to_ascii_lowercase();
+        let is_error = level == Some(Level::Error) || ERROR_WORDS.iter().any(|word| words.contains(word));
+        let is_routine = ["no answer from", "retry", "cas ", "cas:"].iter().any(|word| words.contains(word));
+        (is_error && !is_routine && severity(text, false).is_some())
+            .then(|| one_line(without_timestamp(text)))
     })
 }
 

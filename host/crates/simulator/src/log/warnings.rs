@@ -2,10 +2,8 @@
 
 use super::{Entry, Log};
 
-/// The classes of Python's and Node.js's warnings that concern behaviour, and the words of the JavaScript
-/// SDK's warning about a `Map` or `Set`. Deprecations do not concern behaviour.
-const CLASSES: [&str; 7] = [
-    ", which JSON writes as ",
+/// The classes of Python's and Node.js's warnings that concern behaviour. Deprecations do not.
+const CLASSES: [&str; 6] = [
     "RuntimeWarning: ",
     "SyntaxWarning: ",
     "MaxListenersExceededWarning: ",

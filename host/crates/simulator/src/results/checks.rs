@@ -87,6 +87,7 @@ impl Results {
             violations: Vec::new(),
             unjudged: Vec::new(),
             warnings: Vec::new(),
+            causes: Vec::new(),
             has_failed_calls: run.observed.failed_calls > 0,
         }
     }

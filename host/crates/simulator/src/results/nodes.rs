@@ -22,17 +22,8 @@ pub struct Nodes {
     /// The plugin swaps, both completed and refused.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub swaps: Vec<SwapReport>,
-    /// A restart that may explain the gravest violation. It is not among that finding's details, because a
-    /// replay must write the same details as the release that stored the run.
-    #[serde(skip)]
-    pub(super) restart: Option<String>,
     #[serde(rename = "valid?")]
     pub(super) valid: Valid,
-}
-
-/// Describes a restart that may explain the gravest violation.
-pub fn suspected_restart(nodes: &Nodes) -> Option<&str> {
-    nodes.restart.as_deref()
 }
 
 /// A node crash, as `results.json` reports it.
@@ -122,7 +113,6 @@ impl Nodes {
         };
         let offences: Vec<_> = run.offences.iter().map(offence).collect();
         Nodes {
-            restart: None,
             crashes: run.crashes.iter().map(crash).collect(),
             swaps: run.swaps.iter().map(swap).collect(),
             valid: Valid::from(

@@ -79,6 +79,15 @@ struct Scan<'h> {
 
 /// Describes missing evidence of storage or replication, as a clause that follows "no anomalies found, but".
 pub(super) fn doubt(run: &Run) -> Option<String> {
+    lack(run).map(|(_, doubt)| doubt)
+}
+
+/// Whether the nodes store their own writes, but some never return those of the others.
+pub(super) fn is_unreplicated(run: &Run) -> bool {
+    matches!(lack(run), Some((Some(Evidence::OtherNode), _)))
+}
+
+fn lack(run: &Run) -> Option<(Option<Evidence>, String)> {
     let mut scan = Scan::default();
     for op in run.history.each() {
         let Some(node) = run.history.node_of(op.process) else { continue };
@@ -93,13 +102,13 @@ pub(super) fn doubt(run: &Run) -> Option<String> {
         }
     }
     if scan.unwritten >= MIN_READS && scan.unwritten > scan.written {
-        return Some("most reads returned a value that no client had written to that key".to_owned());
+        return Some((None, "most reads returned a value that no client had written to that key".to_owned()));
     }
     Evidence::ALL.into_iter().find_map(|evidence| {
         let at = evidence as usize;
         let lacking =
             scan.reads.iter().filter(|(_, reads)| reads.hits[at] == 0 && reads.chances[at] >= MIN_READS);
-        Some(evidence.describe_lack(&and_others(lacking.map(|(node, _)| *node))?))
+        Some((Some(evidence), evidence.describe_lack(&and_others(lacking.map(|(node, _)| *node))?)))
     })
 }
 

@@ -32,6 +32,12 @@ pub(super) fn outside_influence(test: &Test, run: &Run) -> Option<String> {
 /// Withdraws the violations that the user's choice of requests can explain. A crash or a failed assertion
 /// always counts.
 pub(super) fn qualify(results: &mut Results, test: &Test, run: &Run) {
+    // The user has probably corrected a crash that precedes the last swap, so other violations come first.
+    if let Some(last) = results.nodes.swaps.iter().rfind(|swap| swap.done && test.variation.is_shell) {
+        let is_past =
+            |it: &Finding| it.kind == Anomaly::NodeDied && it.nodes.iter().all(|it| it.time_ns < last.time);
+        results.violations.sort_by_key(is_past);
+    }
     let has_broken_assertion = || results.violations.iter().any(|it| it.kind == Anomaly::BrokenAssertion);
     if !test.variation.is_shell || !run.crashes.is_empty() || has_broken_assertion() {
         return;

@@ -30,14 +30,19 @@ impl Loop<'_> {
         }
     }
 
-    /// Adds a note for each call that timed out when `node` fired its alarms.
+    /// Records the calls that timed out when `node` fired its alarms, and adds a note for each.
     pub(super) fn note_timeouts(&mut self, node: usize) {
+        let calls = self.nodes.cluster.timed_out_calls(node);
+        if calls.is_empty() {
+            return;
+        }
+        self.world.observed.timed_out.entry(self.nodes.names[node].to_string()).or_default().extend(calls);
         let is_full = self.world.journal.notes.len() >= MAX_NOTES;
         if !has_notes(self.test) || self.phase == Phase::Preparation || is_full {
             return;
         }
         let time_ns = self.world.since_load_ns();
-        for &msg_id in self.nodes.cluster.timed_out_calls(node) {
+        for &msg_id in calls {
             let text = format!("a call of {} times out", self.nodes.names[node]);
             self.world.journal.notes.push(Note { timeout: Some((node, msg_id)), ..Note::new(time_ns, text) });
         }

@@ -199,7 +199,12 @@ impl Loop<'_> {
     /// Switches from following the schedule to drawing decisions from the fork's seed.
     pub(super) fn fork(&mut self) {
         let (now_ns, lasting) = (self.world.since_load_ns(), self.incidents.faults.lasting());
-        if self.world.decisions.fork(now_ns, &lasting) {
+        let is_forked = self.world.decisions.fork(now_ns, &lasting);
+        // After the load, the seed decides only the messages and the services.
+        if now_ns > self.load_ns {
+            return;
+        }
+        if is_forked {
             self.world.forks += 1;
             self.world.start_planners();
         }

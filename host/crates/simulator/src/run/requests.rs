@@ -188,7 +188,9 @@ impl Loop<'_> {
             Ok(()) => self.nodes.all[node].is_ready = true,
             Err(malformed) => {
                 let details = self.nodes.cluster.written(node).tail;
-                self.fail_to_begin(node, Failure::malformed_setup(body, &malformed), details);
+                let request = self.operations.workload.setup(&self.nodes.names[node]);
+                let kind = request.as_deref().and_then(glomers_protocol::kind).unwrap_or_default();
+                self.fail_to_begin(node, Failure::malformed_setup(&kind, body, &malformed), details);
             }
         }
     }

@@ -284,7 +284,7 @@ pub(crate) fn enclosing<'p>(directory: &'p Path, name: &str) -> Option<&'p Path>
 
 /// Creates the error for an ordinary compile failure, which a native build of `source` would have too.
 fn compile_error(source: &Path, messages: &str) -> anyhow::Error {
-    anyhow::anyhow!("{} does not compile:\n{messages}", shown(source))
+    crate::DoesNotCompile { name: shown(source).to_string(), messages: messages.to_owned() }.into()
 }
 
 /// Returns the only candidate program. Fails if there is none, or if there are several, in which case the

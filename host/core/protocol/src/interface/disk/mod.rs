@@ -120,6 +120,16 @@ impl Contents {
         Contents { limits, ..Contents::default() }
     }
 
+    /// Says which limit has made a write fail with `error`.
+    pub fn exceeded_limit(&self, error: DiskError) -> String {
+        match error {
+            DiskError::TooLarge => {
+                format!("a key or value exceeds the limit of {} bytes (--max-value)", self.limits.value_bytes)
+            }
+            _ => format!("the disk would exceed its limit of {} bytes (--max-disk)", self.limits.bytes),
+        }
+    }
+
     /// The total size of all keys and values, in bytes.
     pub fn bytes(&self) -> usize {
         self.bytes

@@ -185,10 +185,15 @@ impl<E: Environment> Host for Core<E> {
             self.store_format();
             self.note_writes(&changes);
         }
-        Ok(match self.disk()? {
+        let written = match self.disk()? {
             (disk, Some(staged)) => staged.overlay.write(disk.contents(), changes),
             (disk, None) => disk.contents().write(&changes).map(|()| disk.write(changes, is_whole)),
-        })
+        };
+        if let Err(error) = written {
+            let text = format!("a write failed: {}", self.disk()?.0.contents().exceeded_limit(error));
+            self.log(Level::Warn, Origin::Host, &text);
+        }
+        Ok(written)
     }
 
     fn disk_sync(&mut self) -> Result<u64> {
@@ -213,7 +218,7 @@ impl<E: Environment> Host for Core<E> {
         *bytes += size_of::<Assertion<'_>>() + assertion.name.len() + assertion.details.len();
         self.environment.assert(&self.id, assertion);
         if *bytes > MAX_EVENT_ASSERTIONS {
-            let text = "the plugin made too many assertions in one event; the rest are dropped";
+            let text = "the plugin made too many assertions in one event, more than the limit of 1 MiB; the rest are dropped";
             self.log_line(Level::Warn, Origin::Host, text);
         }
         Ok(())
@@ -251,7 +256,7 @@ impl<E: Environment> Surroundings for Core<E> {
             self.log_line(
                 Level::Warn,
                 Origin::Host,
-                "the plugin logged too much in one event; the rest is dropped",
+                "the plugin logged too much in one event, more than the limit of 1 MiB; the rest is dropped",
             );
         }
     }

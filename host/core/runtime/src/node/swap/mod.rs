@@ -82,4 +82,5 @@ pub(super) mod state;
 
 pub use self::diff::keeps_data;
 pub use self::outcome::{Handover, Otherwise, SwapEvent, SwapOptions, Swapped};
+pub use self::refusal::Hindrance;
 pub(super) use self::state::Swap;

@@ -15,6 +15,8 @@ pub enum Refusal {
     /// The handover would succeed, at this cost. Only force accepts it.
     Loses(Vec<Loss>),
     CannotSave(String),
+    /// The incoming version has rejected the state.
+    CannotLoad(String),
     CannotStart(String),
     /// The incoming version must not have the stored data, whatever happens to the state.
     CannotRead(String),
@@ -42,6 +44,18 @@ pub enum Data {
     Conversion,
     Variables,
     Disk,
+}
+
+/// What has kept a requested version from running.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Hindrance {
+    /// Work that will end, after which the node swaps.
+    Wait,
+    /// The version does not fit the state.
+    State,
+    /// Anything else, or nothing.
+    #[default]
+    Other,
 }
 
 /// Why a step has stopped.
@@ -92,7 +106,7 @@ impl Refusal {
 
     /// Whether the state cannot pass between the two versions, so that `--swap-fresh` may discard it.
     pub fn is_of_state(&self) -> bool {
-        matches!(self, Refusal::CannotSave(_) | Refusal::CannotStart(_))
+        matches!(self, Refusal::CannotSave(_) | Refusal::CannotLoad(_) | Refusal::CannotStart(_))
             || self.lost_data().contains(&Data::State)
     }
 }
@@ -104,7 +118,10 @@ impl fmt::Display for Refusal {
             Refusal::Loses(losses) => {
                 write!(f, "{}", Vec::from_iter(losses.iter().map(Loss::to_string)).join(". Also, "))
             }
-            Refusal::CannotSave(text) | Refusal::CannotStart(text) | Refusal::CannotRead(text) => {
+            Refusal::CannotSave(text)
+            | Refusal::CannotLoad(text)
+            | Refusal::CannotStart(text)
+            | Refusal::CannotRead(text) => {
                 write!(f, "{text}")
             }
             Refusal::CannotCheck(text) => write!(f, "the host could not check the swap: {text}. Try again"),

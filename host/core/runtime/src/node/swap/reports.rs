@@ -2,7 +2,7 @@
 
 use super::handover::plan::Installation;
 use super::outcome::{SwapEvent, Swapped};
-use super::refusal::{Data, Loss, Refusal};
+use super::refusal::{Data, Hindrance, Loss, Refusal};
 use super::state::Swap;
 use crate::guest::{Level, Trap};
 use crate::node::Environment;
@@ -67,22 +67,27 @@ pub(super) fn refusal<E: Environment>(
     if lost.contains(&Data::Disk) && runner.can_fork() && !options.is_upgrade {
         reason += ". Replace the plugin's file before the node restarts, because a restart would run it";
     }
+    let signal = || format!("send SIGUSR2 to the node (process {})", std::process::id());
     // Suggest force only on a real node. A simulated or embedded one has no flag or signal for it.
     match refusal {
         Refusal::Loses(_) if runner.can_fork() && options.is_upgrade => {
             reason += ". To swap anyway, pass --force"
         }
         Refusal::Loses(_) if runner.can_fork() && swaps_later => {
-            reason += ". To swap anyway, send SIGUSR2 to the node, which abandons that work"
+            reason += &format!(". To swap anyway, {}, which abandons that work", signal())
         }
-        Refusal::Loses(_) if runner.can_fork() => reason += ". To swap anyway, send SIGUSR2 to the node",
-        Refusal::CannotSave(_) => {
+        Refusal::Loses(_) if runner.can_fork() => reason += &format!(". To swap anyway, {}", signal()),
+        Refusal::CannotSave(_) if runner.can_fork() => {
             reason += "; a node with --swap-fresh would swap anyway, but that discards the state"
         }
         _ => {}
     }
-    swap.has_rejected_state =
-        matches!(refusal, Refusal::CannotStart(_)) || lost.iter().any(|it| *it != Data::Disk);
+    swap.hindrance = match refusal {
+        _ if swaps_later => Hindrance::Wait,
+        Refusal::CannotLoad(_) => Hindrance::State,
+        _ if lost.contains(&Data::State) || lost.contains(&Data::Conversion) => Hindrance::State,
+        _ => Hindrance::Other,
+    };
     swap.named = Some((swap.request().plugin.digest, lost));
     if options.is_check {
         push(swap, SwapEvent::Checked { outcome: Err(reason) });

@@ -31,7 +31,8 @@ pub fn attempt<E: Environment>(
     let (is_other, has_crashed_tasks) = (!runner.runs(&plugin), !swap.crashed_tasks().is_empty());
     let mut plan = swap.plan(&plugin);
     plan.purpose = if options.is_check { Purpose::DryRun } else { Purpose::Swap };
-    if swap.rejected == Some(plugin.digest) {
+    // The crash may have come from the data that an editor now replaces.
+    if swap.rejected == Some(plugin.digest) && swap.request().editor.is_none() {
         return Ok(conclude(swap, runner, now_ns, Err(Refusal::WasRolledBack)));
     }
     if !is_other && !options.is_forced && Risk::of(swap.crashed_tasks()) > Risk::None {

@@ -13,7 +13,7 @@ use super::lost_work::Crashed;
 use super::lost_work::finding::Finding;
 use super::outcome::{Otherwise, SwapEvent, SwapOptions, Swapped};
 use super::polls::Polls;
-use super::refusal::{Data, Refusal};
+use super::refusal::{Data, Hindrance, Refusal};
 use super::schedule::{HoldSchedule, Occasion};
 use crate::guest::{Plugin, Trap};
 use crate::node::event::Event;
@@ -47,8 +47,7 @@ pub struct Swap {
     /// The outcomes that the driver has not taken.
     pub events: VecDeque<SwapEvent>,
     pub last_swap: Option<Result<Swapped, String>>,
-    /// Whether the last requested version was refused because of what it would do to the data.
-    pub has_rejected_state: bool,
+    pub hindrance: Hindrance,
 }
 
 pub enum Input {
@@ -186,7 +185,7 @@ impl Swap {
         if let Accepts::Forced(data) = &mut request.accepts {
             *data = named.unwrap_or_default();
         }
-        self.has_rejected_state = false;
+        self.hindrance = Hindrance::Other;
         let was_rehearsing = self.is_rehearsing();
         let earlier = self.pending.take();
         let is_same = earlier.as_ref().is_some_and(|it| it.plugin.digest == digest);

@@ -41,7 +41,7 @@ impl<'t> Parser<'t> {
     fn value(&mut self, depth: usize) -> Result<Value, ParseError> {
         self.cursor.ensure_room()?;
         if depth > MAX_DEPTH {
-            return Err(self.cursor.error("nested too deeply"));
+            return Err(self.cursor.error("nested too deeply: the limit is 128 levels"));
         }
         match self.peek_token(depth)? {
             None => Err(self.cursor.error("expected a value, found the end of the text")),
@@ -418,6 +418,9 @@ mod tests {
         for text in ["[", "#{", "#_", "#a ", "{:a ", "#_#a ", "^", "^a ", "#:a{:b "] {
             assert!(parse(&text.repeat(1_000_000)).is_err());
         }
-        assert_eq!(reason(&"[".repeat(200)), format!("byte {}: nested too deeply", MAX_DEPTH + 1));
+        assert_eq!(
+            reason(&"[".repeat(200)),
+            format!("byte {}: nested too deeply: the limit is 128 levels", MAX_DEPTH + 1)
+        );
     }
 }

@@ -49,7 +49,9 @@ impl Parser<'_, '_> {
         self.cursor.ensure_room()?;
         match self.peek_token() {
             None => Err(self.cursor.error("expected a value, found the end of the text")),
-            Some(b'[' | b'{') if depth == MAX_DEPTH => Err(self.cursor.error("nested too deeply")),
+            Some(b'[' | b'{') if depth == MAX_DEPTH => {
+                Err(self.cursor.error("nested too deeply: the limit is 128 levels"))
+            }
             Some(b'[') => self.array(depth),
             Some(b'{') => self.object(depth),
             Some(b'"') => self.string(),
@@ -280,7 +282,10 @@ mod tests {
     fn nesting_is_limited() {
         let nested = |depth: usize| "[".repeat(depth) + &"]".repeat(depth);
         assert!(parse(&nested(MAX_DEPTH)).is_ok());
-        assert_eq!(reason(&nested(MAX_DEPTH + 1)), format!("byte {MAX_DEPTH}: nested too deeply"));
+        assert_eq!(
+            reason(&nested(MAX_DEPTH + 1)),
+            format!("byte {MAX_DEPTH}: nested too deeply: the limit is 128 levels")
+        );
         assert!(parse(&"{\"a\":".repeat(1_000_000)).is_err());
     }
 }

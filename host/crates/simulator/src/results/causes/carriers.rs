@@ -13,7 +13,7 @@ use glomers_protocol::{excerpt, is_client, kind};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::scalars::{self, Field};
-use super::{MAX_TYPE, add_of, elements_of, likewise, reads_with_nodes};
+use super::{Cause, CauseKind, MAX_TYPE, add_of, elements_of, likewise, reads_with_nodes};
 use crate::Run;
 use crate::journal::{Happening, Journal, MessageId, Moment, describe_drop};
 
@@ -58,15 +58,16 @@ struct Trace<'r> {
     unrelated: FxHashSet<Field>,
 }
 
-/// Adds to each lost-element finding the dropped or ignored messages that carried the element.
-pub(super) fn explain(findings: &mut [Finding], run: &Run) {
+/// Adds to each lost-element finding the dropped or ignored messages that carried the element. Returns their
+/// descriptions, each with the index of its finding.
+pub(super) fn explain(findings: &mut [Finding], run: &Run) -> Vec<(usize, Cause)> {
     let (history, journal) = (&run.history, &run.journal);
-    let lost = findings.iter_mut().filter_map(|finding| {
+    let lost = findings.iter_mut().enumerate().filter_map(|(place, finding)| {
         let add = add_of(finding, history)?;
-        Some((scalars::only(&add.value.to_string())?, add, finding))
+        Some((scalars::only(&add.value.to_string())?, add, (place, finding)))
     });
     let lost: Vec<_> = lost.collect();
-    let Some((_, add, _)) = lost.first() else { return };
+    let Some((_, add, _)) = lost.first() else { return Vec::new() };
     let mut trace = Trace::new(journal, history, &add.f);
     if !journal.reasons().is_empty() {
         trace.find_drops(lost.iter().map(|(scalar, ..)| scalar));
@@ -77,10 +78,11 @@ pub(super) fn explain(findings: &mut [Finding], run: &Run) {
         trace.watch(scalar, |node| held.get(node).is_some_and(|held| !held.contains(&add.value)));
     }
     if trace.attempts.iter().all(BTreeMap::is_empty) {
-        return;
+        return Vec::new();
     }
     trace.follow_deliveries();
-    for (scalar, add, finding) in lost {
+    let mut causes = Vec::new();
+    for (scalar, add, (place, finding)) in lost {
         let mut drops = trace.decisive_drops(&scalar);
         // Skip receivers that have the element. It may have arrived in an unrecognised form, such as a range.
         drops.retain(|drops| {
@@ -88,7 +90,8 @@ pub(super) fn explain(findings: &mut [Finding], run: &Run) {
         });
         let reader = finding.op_index.and_then(|op| history.node_of(history.outline(op)?.process));
         drops.sort_by_key(|drops| (Some(journal.dest(drops.first)) != reader, drops.first));
-        finding.details.extend(describe(&drops, &add.value, run));
+        causes
+            .extend(describe(&drops, &add.value, run).map(|it| (place, Cause::new(CauseKind::Dropped, it))));
         finding.messages.extend(drops.iter().take(MAX_MESSAGES).map(|drops| drops.first));
 
         // If every node lacks the element, the fault is not in the messages between them.
@@ -98,9 +101,10 @@ pub(super) fn explain(findings: &mut [Finding], run: &Run) {
         let mut ignored = trace.deliveries(&scalar);
         ignored.retain(|delivery| is_ignored(delivery, &add.value, &reads, run));
         ignored.sort_by_key(|delivery| (Some(journal.dest(delivery.message)) != reader, delivery.message));
-        finding.details.extend(describe_ignored(&ignored, &add.value, run));
+        causes.extend(describe_ignored(&ignored, &add.value, run).map(|it| (place, Cause::observation(it))));
         finding.messages.extend(ignored.iter().take(MAX_MESSAGES).map(|delivery| delivery.message));
     }
+    causes
 }
 
 impl<'r> Trace<'r> {

@@ -7,7 +7,7 @@ use glomers_checker::checker::verdict::{Finding, seconds};
 use glomers_checker::history::{History, Op};
 use glomers_protocol::is_client;
 
-use super::could_always_reply;
+use super::{Cause, CauseKind, could_always_reply};
 use crate::Run;
 use crate::journal::Happening;
 
@@ -15,31 +15,36 @@ use crate::journal::Happening;
 const SEQUENCE: usize = 3;
 
 /// Describes the first two uses of the ID in `finding`. `None` for any other finding.
-pub(super) fn explain(finding: &Finding, run: &Run) -> Option<String> {
+pub(super) fn explain(finding: &Finding, run: &Run) -> Option<Cause> {
     (finding.kind == Anomaly::DuplicateId).then_some(())?;
     let [(node, first), (other, second)] = first_uses(finding, &run.history)?;
     if node != other {
-        return Some(of_two_nodes(node, other, &run.history));
+        return Some(Cause::observation(of_two_nodes(node, other, &run.history)));
     }
     match restart_ns(node, &first, &second, run) {
-        Some(time_ns) => {
-            Some(format!("{node} was restarted at {}, and then returned an earlier ID", seconds(time_ns)))
-        }
-        None => could_always_reply(run).then(|| format!("{node} repeated its own ID, without a restart")),
+        Some(time_ns) => Some(after_restart(node, time_ns, "ID")),
+        None => could_always_reply(run).then(|| {
+            Cause::new(CauseKind::RepeatedId, format!("{node} repeated its own ID, without a restart"))
+        }),
     }
 }
 
 /// Says which nodes gave one offset to two messages. `None` for any other finding, or if a poll is involved.
-pub(super) fn explain_offset(finding: &Finding, run: &Run) -> Option<String> {
+pub(super) fn explain_offset(finding: &Finding, run: &Run) -> Option<Cause> {
     let [(node, first), (other, second)] = first_uses(finding, &run.history)?;
     (finding.kind == Anomaly::InconsistentOffsets && first.f == "send" && second.f == "send").then_some(())?;
     Some(match restart_ns(node, &first, &second, run) {
-        _ if node != other => format!("{node} and {other} each returned this offset for a `send`"),
-        Some(time_ns) => {
-            format!("{node} was restarted at {}, and then returned an earlier offset", seconds(time_ns))
+        _ if node != other => {
+            Cause::observation(format!("{node} and {other} each returned this offset for a `send`"))
         }
-        None => format!("{node} returned this offset for two `send` requests"),
+        Some(time_ns) => after_restart(node, time_ns, "offset"),
+        None => Cause::observation(format!("{node} returned this offset for two `send` requests")),
     })
+}
+
+fn after_restart(node: &str, time_ns: u64, what: &str) -> Cause {
+    let text = format!("{node} was restarted at {}, and then returned an earlier {what}", seconds(time_ns));
+    Cause::new(CauseKind::RepeatedAfterRestart, text)
 }
 
 /// The first two operations that a finding involves, each with its node.

@@ -8,8 +8,8 @@ use glomers_protocol::{is_client, json};
 use glomers_services as services;
 
 use super::counts::{Counts, field, is_update};
-use super::scalars;
 use super::service_errors::error_in;
+use super::{Cause, CauseKind, scalars};
 use crate::Run;
 use crate::journal::calls::Call;
 
@@ -17,10 +17,22 @@ use crate::journal::calls::Call;
 const MAX_FAILURES: usize = 16;
 
 /// Whether a write that never reached a service could explain this violation.
-pub(super) fn may_explain(finding: &Finding, run: &Run) -> bool {
+pub(super) fn may_explain<'j>(
+    finding: &Finding,
+    counts: &impl Deref<Target = Counts<'j>>,
+    run: &Run,
+) -> bool {
     use Anomaly::{ImpossibleSum, InconsistentOffsets, LostElement, LostWrite, Unseen};
     matches!(finding.kind, ImpossibleSum | InconsistentOffsets | LostElement | LostWrite | Unseen)
         && run.journal.names().iter().any(|name| services::NAMES.contains(&name.as_str()))
+        && !(finding.kind == ImpossibleSum && is_surplus(finding, counts, run))
+}
+
+/// Whether a counter that only grows is too high, which a missing addition cannot explain.
+fn is_surplus(finding: &Finding, counts: &Counts<'_>, run: &Run) -> bool {
+    let read = finding.op_index.and_then(|op| run.history.op(op)?.value.as_i64());
+    read.zip(counts.sums.last()).is_some_and(|(read, (_, high))| i128::from(read) > *high)
+        && run.history.invocations().all(|op| op.value.as_i64().is_none_or(|delta| delta >= 0))
 }
 
 /// Describes the first acknowledged write during which every update failed, and the node's last call was a
@@ -29,7 +41,7 @@ pub(super) fn first<'j>(
     calls: &[Call<'_>],
     counts: &impl Deref<Target = Counts<'j>>,
     run: &Run,
-) -> Option<String> {
+) -> Option<Cause> {
     let journal = &run.journal;
     let is_write = |call: &Call<'_>| {
         matches!(call.kind.as_str(), "add" | "broadcast" | "send")
@@ -55,17 +67,22 @@ pub(super) fn first<'j>(
         Some(_) => !counts.has_all_additions(),
         None => !is_stored_later(request, cas, calls, run),
     };
-    failures.take(MAX_FAILURES).find(|(request, last, _)| is_lost(request, last)).and_then(|(request, last, count)| {
-        let times = if count == 1 { String::new() } else { format!(" {count} times") };
-        Some(format!(
-            "{} acknowledged the `{}` of {} although its `cas` had failed{times}, with {}; retry until the \
-             `cas` succeeds, or reply with an error",
-            request.dest,
-            request.kind,
-            seconds(request.sent_ns.saturating_sub(run.load_began_ns)),
-            error_in(journal, last.reply?)?
-        ))
-    })
+    failures.take(MAX_FAILURES).find(|(request, last, _)| is_lost(request, last)).and_then(
+        |(request, last, count)| {
+            let times = if count == 1 { String::new() } else { format!(" {count} times") };
+            let text = format!(
+                "{} acknowledged the `{}` of {} although its `cas` had failed{times}, with {}",
+                request.dest,
+                request.kind,
+                seconds(request.sent_ns.saturating_sub(run.load_began_ns)),
+                error_in(journal, last.reply?)?
+            );
+            Some(
+                Cause::new(CauseKind::FailedCas, text)
+                    .advising("retry until the `cas` succeeds, or reply with an error"),
+            )
+        },
+    )
 }
 
 /// Whether an update after the failed `cas` has the request's value.

@@ -1,10 +1,12 @@
-//! Chooses the exception and the warning that a failed run quotes from the nodes' logs.
+//! Chooses what a failed run quotes from the nodes' logs: an exception, a warning, or an error that keeps coming.
+
+use std::collections::BTreeMap;
 
 use glomers_checker::checker::Anomaly;
 use glomers_checker::checker::verdict::{Finding, seconds};
 use glomers_protocol::{excerpt, without_numbers};
 
-use super::{likewise, listed};
+use super::{Cause, CauseKind, Found, likewise, listed};
 use crate::Run;
 use crate::log::exceptions::{self, Exception, Severity};
 use crate::log::warnings;
@@ -16,11 +18,14 @@ const MAX_FRAMES: usize = 3;
 /// How many characters of a warning are quoted.
 const MAX_WARNING: usize = 300;
 
+/// How often the nodes must log one error before it is quoted.
+const MIN_REPEATS: usize = 10;
+
 /// The resolution of log timestamps.
 const NS_PER_MS: i64 = 1_000_000;
 
 /// The first of the most severe exceptions, with its innermost frames as details.
-pub(super) fn first_exception(nodes: &[String], run: &Run) -> Option<Finding> {
+pub(super) fn first_exception(nodes: &[String], run: &Run) -> Option<Found> {
     let rank = |exception: &Exception| (exception.severity, exception.time_ns);
     let mut firsts: Vec<(&str, Exception)> = Vec::new();
     for (node, log) in nodes.iter().zip(&run.logs) {
@@ -47,18 +52,33 @@ pub(super) fn first_exception(nodes: &[String], run: &Run) -> Option<Finding> {
     };
     let text = format!("{node} logged {what}{when}{also}: {}", first.reason);
     let place = Vec::from_iter(first.time_ns.map(|time_ns| involved(node, time_ns)));
-    let details = quoted_frames(&first.frames).map(|frame| format!("  at {frame}")).collect();
-    Some(Finding { details, ..Finding::of_nodes(Anomaly::UnhandledException, place, text) })
+    let is_located = first.severity != Severity::Logged && !first.frames.is_empty();
+    let cause = Cause::new(if is_located { CauseKind::Uncaught } else { CauseKind::LoggedError }, text);
+    let cause = cause.with_evidence(quoted_frames(&first.frames).map(|frame| format!("  at {frame}")));
+    Some(Found::new(vec![cause], Finding::of_nodes(Anomaly::UnhandledException, place, String::new())))
 }
 
 /// The first warning of a language runtime, at the first node that logged one.
-pub(super) fn first_runtime_warning(nodes: &[String], run: &Run) -> Option<Finding> {
+pub(super) fn first_runtime_warning(nodes: &[String], run: &Run) -> Option<Found> {
     let mut all =
         nodes.iter().zip(&run.logs).filter_map(|(node, log)| Some((node, warnings::first(log, node)?)));
     let (node, first) = all.next()?;
     let also = likewise(all.filter(|(_, other)| *other == first).map(|(node, _)| node.as_str()));
     let text = format!("{node} logged a warning{also}: {}", excerpt(&first, MAX_WARNING));
-    Some(Finding::overall(Anomaly::UnhandledException, text))
+    Some(Found::of(Cause::new(CauseKind::RuntimeWarning, text), Vec::new()))
+}
+
+/// The error that the nodes logged most often, apart from its numbers, if they did so again and again.
+pub(super) fn repeated_error(nodes: &[String], run: &Run) -> Option<Found> {
+    let mut errors: BTreeMap<String, (usize, &str, String)> = BTreeMap::new();
+    for (node, log) in nodes.iter().zip(&run.logs) {
+        for text in exceptions::errors(log, node) {
+            errors.entry(without_numbers(&text)).or_insert((0, node, text)).0 += 1;
+        }
+    }
+    let (count, node, text) = errors.into_values().max().filter(|(count, ..)| *count >= MIN_REPEATS)?;
+    let text = format!("the nodes logged this error {count} times, as on {node}: {text}");
+    Some(Found::of(Cause::new(CauseKind::LoggedError, text), Vec::new()))
 }
 
 /// The innermost frames. If they are all in one file, which is often a protocol library, the first caller in

@@ -8,7 +8,7 @@ use glomers_checker::checker::{Anomaly, Valid};
 use glomers_protocol::{excerpt, is_client};
 use glomers_services as services;
 
-use super::{MAX_TYPE, duplicates, is_journal_complete, node_faults};
+use super::{Cause, CauseKind, MAX_TYPE, duplicates, is_journal_complete, node_faults};
 use crate::Run;
 use crate::journal::Happening;
 use crate::liveness::{may_be_late, timed_out_final_reads};
@@ -21,16 +21,21 @@ const MAX_EXACT: f64 = (1u64 << 53) as f64;
 const MAX_SCANNED: usize = 64 << 10;
 
 /// The common mistakes that fit the run's evidence and may explain `finding`, its most serious violation.
-pub(super) fn find(results: &Results, finding: &Finding, nodes: &[String], run: &Run) -> Vec<String> {
-    let timer = run.observed.timer_advice.clone();
+pub(super) fn find(results: &Results, finding: &Finding, nodes: &[String], run: &Run) -> Vec<Cause> {
+    let timer = run.observed.timer_advice.clone().map(Cause::observation);
     let is_stuck = matches!(finding.kind, Anomaly::NoProgress | Anomaly::NotConverged);
-    let livelock = crate::livelock::warning(run).filter(|_| is_stuck).map(|warning| warning.text);
+    let livelock =
+        crate::livelock::warning(run).filter(|_| is_stuck).map(|warning| Cause::observation(warning.text));
+    let silence = silence(results, finding, nodes, run);
     [
         rounded_ids(results, run).or_else(|| duplicates::explain(finding, run)),
-        empty_reads(finding, run),
+        empty_reads(finding, silence.is_some(), run),
         repeated_request(finding, run),
-        silence(results, finding, nodes, run).or_else(|| duplicates::explain_offset(finding, run)),
-        may_be_late(finding.kind).then(|| timed_out_final_reads(&run.history)).flatten(),
+        silence.or_else(|| duplicates::explain_offset(finding, run)),
+        may_be_late(finding.kind)
+            .then(|| timed_out_final_reads(&run.history))
+            .flatten()
+            .map(Cause::observation),
         timer,
         long_line(finding, run),
         livelock,
@@ -43,7 +48,7 @@ pub(super) fn find(results: &Results, finding: &Finding, nodes: &[String], run: 
 
 /// Suggests rounding if every ID has the digits that a double prints, and every duplicated one exceeds 2^53. An exact
 /// ID that ends in zero bits or zero digits has such digits too, so some ID must use the double's full precision.
-fn rounded_ids(results: &Results, run: &Run) -> Option<String> {
+fn rounded_ids(results: &Results, run: &Run) -> Option<Cause> {
     let is_double = |text: &str, needs_proof: bool| {
         text.parse::<f64>().is_ok_and(|number| {
             let (is_exact, is_float) = (text == format!("{number:.0}"), text.contains(['e', 'E', '.']));
@@ -67,38 +72,40 @@ fn rounded_ids(results: &Results, run: &Run) -> Option<String> {
     let mut duplicates =
         results.violations.iter().filter(|finding| finding.kind == Anomaly::DuplicateId).peekable();
     (duplicates.peek().is_some() && duplicates.all(is_rounded) && has_proof()).then(|| {
-        "the IDs are above 2^53, and look rounded to a float64. That happens in JavaScript, and in Go to a number in a `map[string]any`, \
-         as in the `Reply` of Maelstrom's library; send them as strings"
-            .to_owned()
+        let text = "the IDs are above 2^53, and look rounded to a float64. That happens in JavaScript, and in Go to a number in a `map[string]any`, \
+         as in the `Reply` of Maelstrom's library";
+        Cause::new(CauseKind::RoundedIds, text.to_owned()).advising("send them as strings")
     })
 }
 
 /// Points out that clients sent a value twice, if a set has lost or duplicated one. A design may rely on
 /// Maelstrom's clients, which never do so.
-fn repeated_request(finding: &Finding, run: &Run) -> Option<String> {
+fn repeated_request(finding: &Finding, run: &Run) -> Option<Cause> {
     matches!(finding.kind, Anomaly::LostElement | Anomaly::DuplicateElements).then_some(())?;
     let mut values = BTreeSet::new();
     let mut writes = run.history.invocations().filter(|op| matches!(&*op.f, "add" | "broadcast"));
     let repeated = writes.find(|op| !values.insert(&op.value))?;
-    Some(format!(
+    Some(Cause::observation(format!(
         "clients sent `{} {}` more than once, as after a timeout; Maelstrom's clients never repeat a request",
         repeated.f,
         repeated.value.told()
-    ))
+    )))
 }
 
 /// Explains a lost element in a run in which no read returned any element, although no fault hit a node.
-fn empty_reads(finding: &Finding, run: &Run) -> Option<String> {
+fn empty_reads(finding: &Finding, is_silent: bool, run: &Run) -> Option<Cause> {
     let mut reads = run.history.oks("read").peekable();
     let is_empty = finding.kind == Anomaly::LostElement
         && node_faults(run).next().is_none()
         && reads.peek().is_some()
         && reads.all(|read| read.value.elements().is_some_and(|it| it.into_iter().next().is_none()));
-    is_empty.then(|| "every `read` returned an empty list".to_owned())
+    is_empty.then(|| {
+        Cause::new(CauseKind::EmptyReads { is_silent }, "every `read` returned an empty list".to_owned())
+    })
 }
 
 /// Explains a wrong result in a cluster whose nodes sent no message to each other or to a service.
-fn silence(results: &Results, finding: &Finding, nodes: &[String], run: &Run) -> Option<String> {
+fn silence(results: &Results, finding: &Finding, nodes: &[String], run: &Run) -> Option<Cause> {
     let journal = &run.journal;
     let is_wrong_result = results.workload.valid == Valid::False
         && results.nodes.valid == Valid::True
@@ -106,8 +113,13 @@ fn silence(results: &Results, finding: &Finding, nodes: &[String], run: &Run) ->
     let is_silent = || {
         journal.messages().all(|message| is_client(journal.src(message)) || is_client(journal.dest(message)))
     };
-    (nodes.len() > 1 && is_wrong_result && may_need_messages(finding, run) && is_journal_complete(run) && is_silent())
-        .then(|| "no node sent a message to another node or to a service, so each knows only what its own clients told it".to_owned())
+    let text = "no node sent a message to another node or to a service, so each knows only what its own clients told it";
+    (nodes.len() > 1
+        && is_wrong_result
+        && may_need_messages(finding, run)
+        && is_journal_complete(run)
+        && is_silent())
+    .then(|| Cause::new(CauseKind::Silence, text.to_owned()))
 }
 
 /// Whether a message between nodes could have prevented a finding. It could not if a node contradicts itself.
@@ -125,7 +137,7 @@ fn may_need_messages(finding: &Finding, run: &Run) -> bool {
 
 /// Names the first message that does not fit the default buffer of Go's `bufio.Scanner`, if a node has
 /// reported that error.
-fn long_line(finding: &Finding, run: &Run) -> Option<String> {
+fn long_line(finding: &Finding, run: &Run) -> Option<Cause> {
     finding.details.iter().chain([&finding.text]).find(|line| line.contains("token too long"))?;
     let journal = &run.journal;
     let length = |message| {
@@ -139,18 +151,20 @@ fn long_line(finding: &Finding, run: &Run) -> Option<String> {
         |message| !is_client(journal.dest(message)) && !services::NAMES.contains(&journal.dest(message));
     let message = messages.find(|message| is_to_node(*message) && length(*message) >= MAX_SCANNED)?;
     let ((src, dest), kind) = (journal.ends(message), excerpt(&journal.kind(message), MAX_TYPE));
-    Some(format!(
+    let text = format!(
         "the `{kind}` from {src} to {dest} had {} bytes, but a `bufio.Scanner`, as in Maelstrom's Go library, \
-         reads lines of at most 64 KiB; send smaller messages",
+         reads lines of at most 64 KiB",
         length(message)
-    ))
+    );
+    Some(Cause::new(CauseKind::LongLine, text).advising("send smaller messages"))
 }
 
 /// Suggests a longer timeout if an operation never succeeded and the built-in client timed out.
-fn slow_server(results: &Results, finding: &Finding) -> Option<String> {
-    let is_timeout =
-        |error: &Finding| error.text.contains("gave no complete reply") && error.text.contains("timeout");
-    (finding.kind == Anomaly::NoSuccess && results.errors.findings.iter().any(is_timeout)).then(|| {
-        "the requests timed out; if the server is only slow, raise `timeout` in [server.client]".to_owned()
+fn slow_server(results: &Results, finding: &Finding) -> Option<Cause> {
+    let mut texts = results.errors.by_f.values().flat_map(|it| &it.errors).filter_map(|it| it.text.as_ref());
+    // The client passes on the error of Go's network library.
+    (finding.kind == Anomaly::NoSuccess && texts.any(|text| text.ends_with("i/o timeout"))).then(|| {
+        let advice = "if the server is only slow, raise `timeout` in [server.client]";
+        Cause::observation("the requests timed out".to_owned()).advising(advice)
     })
 }

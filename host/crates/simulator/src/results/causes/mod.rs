@@ -1,8 +1,8 @@
 //! Looks for the causes of a failure in data that checkers do not see: the messages between servers and the
-//! nodes' logs. Causes are added to the details of findings, so every output shows the same ones. Only
-//! a restart is kept apart. They never change a verdict.
+//! nodes' logs. Each is a [`Cause`], and most are also added to the details of a finding. They never change a verdict.
 
 mod carriers;
+mod cause;
 mod counts;
 mod duplicates;
 mod failed_cas;
@@ -14,6 +14,7 @@ mod restarts;
 mod scalars;
 pub(crate) mod service_errors;
 mod stale_reads;
+mod timeouts;
 mod unanswered;
 mod unhandled;
 
@@ -24,11 +25,14 @@ use glomers_checker::checker::verdict::Finding;
 use glomers_checker::checker::{Anomaly, Valid};
 use glomers_checker::history::{History, Op, Value};
 
+pub use self::cause::{Cause, CauseKind};
 use self::counts::Counts;
-use super::Results;
-use crate::Run;
-use crate::journal::calls;
+pub use self::timeouts::late_replies;
+use super::{Results, replication};
+use crate::journal::{MessageId, calls};
+use crate::liveness::may_be_late;
 use crate::nemesis::Span;
+use crate::{Crash, Run};
 
 /// [`Finding::which`] of a warning about an exception in a node's log, an unhandled message or a failing
 /// call.
@@ -37,7 +41,29 @@ const LOGGED: &str = "logged";
 /// The most characters of a message type that are quoted.
 const MAX_TYPE: usize = 60;
 
-/// Adds the causes to the findings of a run. A run that passes is not examined.
+/// Causes with the finding that shows them if the run has no other.
+struct Found {
+    causes: Vec<Cause>,
+    warning: Finding,
+}
+
+impl Found {
+    /// `warning` supplies everything but the text and the details.
+    fn new(causes: Vec<Cause>, warning: Finding) -> Found {
+        let mut lines = causes.iter().flat_map(Cause::details);
+        let (text, details) = (lines.next().unwrap_or_default(), lines.collect());
+        Found { causes, warning: Finding { text, details, ..warning } }
+    }
+
+    fn of(cause: Cause, messages: Vec<MessageId>) -> Found {
+        Found::new(
+            vec![cause],
+            Finding { messages, ..Finding::overall(Anomaly::UnhandledException, String::new()) },
+        )
+    }
+}
+
+/// Adds the causes to the results of a run. A run that passes is not examined.
 pub(super) fn explain(mut results: Results, nodes: &[String], run: &Run) -> Results {
     if results.valid == Valid::True && results.doubt.is_none() {
         return results;
@@ -45,46 +71,129 @@ pub(super) fn explain(mut results: Results, nodes: &[String], run: &Run) -> Resu
     // Pairing calls with replies parses every message, and most failing runs of a search do not need it.
     let calls = LazyCell::new(|| calls::since(&run.journal, 0));
     let counts = LazyCell::new(|| Counts::of(&calls, run));
-    stale_reads::explain(&mut results.violations, nodes, &counts, run);
-    carriers::explain(&mut results.violations, run);
-    // The remaining causes concern the whole run, so they are attached to the finding that summaries print.
     let gravest = results.index_of_gravest();
+    let own = stale_reads::explain(&mut results.violations, nodes, &counts, run);
+    for (place, cause) in own.into_iter().chain(carriers::explain(&mut results.violations, run)) {
+        results.violations[place].details.extend(cause.details());
+        results.causes.extend((place == gravest).then_some(cause));
+    }
+    // The remaining causes concern the whole run, so they are attached to the finding that summaries print.
     let reported = [unhandled::first_message(nodes, run), logged::first_exception(nodes, run)];
+    let has_reports = reported.iter().any(Option::is_some);
     let has_timeouts = !run.observed.waiting.is_empty();
     let hang = has_timeouts.then(|| hang::first(&calls, run)).flatten();
     // If a node has reported its own failure, a hang is worth adding only if it involves further calls.
-    let hang = hang.filter(|hang| hang.messages.len() > 1 || reported.iter().all(Option::is_none));
+    let hang = hang.filter(|hang| hang.warning.messages.len() > 1 || !has_reports);
     let failing_call = hang.is_none().then(|| service_errors::of_run(run)).flatten();
     let ignored_call = (hang.is_none() && reported[0].is_none() && could_always_reply(run))
         .then(|| unanswered::first_call(&calls, run))
         .flatten();
     let warning = logged::first_runtime_warning(nodes, run);
-    for cause in reported.into_iter().chain([warning, failing_call, ignored_call]).flatten() {
-        match results.violations.get_mut(gravest).or(results.unjudged.first_mut()) {
-            Some(finding) => finding.details.extend([cause.text].into_iter().chain(cause.details)),
-            None => results.warnings.push(Finding { which: Some(LOGGED.to_owned()), ..cause }),
+    for found in reported.into_iter().chain([warning, failing_call, ignored_call]).flatten() {
+        results.add_found(found);
+    }
+    let is_quiet = results.causes.is_empty() && hang.is_none();
+    let anomaly = results.gravest().map(|finding| finding.kind);
+    match hang {
+        Some(hang) => results.add_hang(hang),
+        None if is_quiet && has_timeouts && anomaly.is_some_and(Anomaly::is_mere_unavailability) => {
+            results.add(hang::never_answered(&calls, run));
         }
+        None => {}
     }
-    let unexplained = results.violations.get_mut(gravest).filter(|it| it.details.is_empty());
-    match (hang, unexplained.filter(|it| has_timeouts && it.kind.is_mere_unavailability())) {
-        (Some(hang), _) => add_hang(&mut results, hang),
-        (None, Some(finding)) => finding.details.extend(hang::never_answered(&calls, run)),
-        (None, None) => {}
-    }
-    if let Some(finding) = results.violations.get(gravest) {
-        let mut causes = mistakes::find(&results, finding, nodes, run);
-        causes.extend(
-            failed_cas::may_explain(finding, run).then(|| failed_cas::first(&calls, &counts, run)).flatten(),
+    if let Some(finding) = results.gravest().cloned() {
+        results.add(mistakes::find(&results, &finding, nodes, run));
+        results.add(
+            failed_cas::may_explain(&finding, &counts, run)
+                .then(|| failed_cas::first(&calls, &counts, run))
+                .flatten(),
         );
-        if causes.is_empty() && finding.details.is_empty() && !has_timeouts {
-            causes.extend(final_reads::explain(finding, &counts, run));
+        if results.causes.is_empty() && finding.details.is_empty() && !has_timeouts {
+            results.add(final_reads::explain(&finding, &counts, run));
         }
-        if !causes.iter().any(|it| it.contains(" was restarted at ")) {
-            results.nodes.restart = restarts::explain(finding, nodes, run);
+        // These causes are not among the details, which a replay must write as the stored run has them.
+        if !results.has_cause(&CauseKind::RepeatedAfterRestart) {
+            results.causes.extend(restarts::explain(&finding, nodes, run));
         }
-        results.violations[gravest].details.extend(causes);
+        results.causes.extend(restarts::lost_sync(&finding, nodes, run));
     }
+    let is_slowed =
+        |kind: Anomaly| may_be_late(kind) || kind.is_mere_unavailability() || kind == Anomaly::NoProgress;
+    if anomaly.is_none_or(is_slowed) && could_always_reply(run) && !results.has_cause(&CauseKind::Cycle) {
+        let found = timeouts::cycle(&calls, run).or_else(|| timeouts::late_among(&calls, run));
+        found.into_iter().for_each(|cause| results.add_found(Found::of(cause, Vec::new())));
+    }
+    if results.warnings.iter().all(|warning| warning.kind != Anomaly::Mute)
+        && !has_reports
+        && run.crashes.is_empty()
+    {
+        logged::repeated_error(nodes, run).into_iter().for_each(|found| results.add_found(found));
+    }
+    results.causes.extend(results.evident_cause(run));
+    results.causes.sort_by(|one, other| one.kind.cmp(&other.kind));
     results
+}
+
+impl Results {
+    /// Whether the run's failure has a cause of this kind.
+    pub fn has_cause(&self, kind: &CauseKind) -> bool {
+        self.causes.iter().any(|cause| cause.kind == *kind)
+    }
+
+    /// Adds causes to the finding that summaries print.
+    fn add(&mut self, causes: impl IntoIterator<Item = Cause>) {
+        let gravest = self.index_of_gravest();
+        for cause in causes {
+            if let Some(finding) = self.violations.get_mut(gravest).or(self.unjudged.first_mut()) {
+                finding.details.extend(cause.details());
+            }
+            self.causes.push(cause);
+        }
+    }
+
+    fn add_found(&mut self, Found { causes, warning }: Found) {
+        if self.violations.is_empty() && self.unjudged.is_empty() {
+            self.warnings.push(Finding { which: Some(LOGGED.to_owned()), ..warning });
+        }
+        self.add(causes);
+    }
+
+    /// Attaches a hang to the most serious violation if that is about missing replies. Otherwise the hang becomes
+    /// a separate warning.
+    fn add_hang(&mut self, Found { causes, warning }: Found) {
+        let gravest = self.index_of_gravest();
+        let anomaly = self.gravest().map(|finding| finding.kind);
+        if anomaly.is_some_and(|kind| kind.is_mere_unavailability() || kind == Anomaly::NoProgress) {
+            self.violations[gravest].messages.extend(warning.messages);
+            return self.add(causes);
+        }
+        // A node that waits does not store or forward a value.
+        let loses_values = causes[0].kind == CauseKind::Cycle && !self.has_cause(&CauseKind::Dropped);
+        if anomaly.is_none_or(|kind| kind == Anomaly::LostElement && loses_values) {
+            self.causes.extend(causes);
+        }
+        // Insert the hang before other warnings of its kind, because a long list shows only the first of each.
+        let place = self.warnings.iter().take_while(|other| other.kind != warning.kind).count();
+        self.warnings.insert(place, warning);
+    }
+
+    /// The cause that the reason for the failure states by itself, so that it needs no text.
+    fn evident_cause(&self, run: &Run) -> Option<Cause> {
+        let is_misunderstood = self.misunderstood_replies().next().is_some();
+        let has_stack = |crash: &Crash| crash.death.details.iter().any(|line| line.starts_with("at "));
+        let kind = match self.gravest() {
+            Some(finding) if finding.kind == Anomaly::NodeDied => {
+                run.crashes.first().is_some_and(has_stack).then_some(CauseKind::Crash)?
+            }
+            Some(finding) if finding.kind == Anomaly::UnhandledException => CauseKind::MalformedReply,
+            Some(finding) if finding.kind.is_mere_unavailability() && is_misunderstood => {
+                CauseKind::MalformedReply
+            }
+            None if replication::is_unreplicated(run) => CauseKind::Unreplicated,
+            _ => return None,
+        };
+        Some(Cause::evident(kind))
+    }
 }
 
 /// Whether no node crashed, and no fault other than a partition hit any node.
@@ -110,24 +219,6 @@ fn elements_of(read: &Op) -> impl Iterator<Item = &Value> {
 /// drops.
 fn node_faults(run: &Run) -> impl Iterator<Item = &Span> {
     run.faults.iter().filter(|fault| fault.family != "partition" && !fault.hits_nobody())
-}
-
-/// Attaches a hang to the most serious violation if that is about missing replies. Otherwise the hang becomes
-/// a separate warning.
-fn add_hang(results: &mut Results, hang: Finding) {
-    let gravest = results.index_of_gravest();
-    match results.violations.get_mut(gravest) {
-        Some(finding) if finding.kind.is_mere_unavailability() || finding.kind == Anomaly::NoProgress => {
-            finding.details.extend([hang.text].into_iter().chain(hang.details));
-            finding.messages.extend(hang.messages);
-        }
-        _ => {
-            // Insert the hang before other warnings of its kind, because a long list shows only the first of
-            // each.
-            let place = results.warnings.iter().take_while(|warning| warning.kind != hang.kind).count();
-            results.warnings.insert(place, hang);
-        }
-    }
 }
 
 /// Whether a warning is a cause that could not be attached to any finding.

@@ -2,13 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use glomers_checker::checker::Anomaly;
-use glomers_checker::checker::verdict::Finding;
 use glomers_checker::history::Value;
 use glomers_protocol::{ErrorCode, excerpt, json};
 use glomers_services as services;
 
-use super::MAX_TYPE;
+use super::{Cause, CauseKind, Found, MAX_TYPE};
 use crate::Run;
 use crate::journal::calls::{self, Call};
 use crate::journal::{Journal, MessageId};
@@ -35,18 +33,15 @@ pub(super) struct FailingCall {
 /// Describes the repeatedly failing call to `service` behind a message loop, if there is one.
 pub(crate) fn of_loop(journal: &Journal, observed: &Observations, service: &str) -> Vec<String> {
     FailingCall::find(journal, observed, |call| call.dest == service)
-        .map(|call| call.describe(journal))
+        .map(|call| call.describe(journal).lines)
         .unwrap_or_default()
 }
 
 /// Reports a service call that keeps failing, unless a correct program might be polling with it.
-pub(super) fn of_run(run: &Run) -> Option<Finding> {
-    let journal = &run.journal;
-    let mut details = FailingCall::find(journal, &run.observed, |_| true)
-        .filter(|call| !call.may_be_polling())?
-        .describe(journal);
-    let text = details.remove(0);
-    Some(Finding { details, ..Finding::overall(Anomaly::UnhandledException, text) })
+pub(super) fn of_run(run: &Run) -> Option<Found> {
+    let call =
+        FailingCall::find(&run.journal, &run.observed, |_| true).filter(|call| !call.may_be_polling())?;
+    Some(Found::of(call.describe(&run.journal), Vec::new()))
 }
 
 impl FailingCall {
@@ -92,13 +87,14 @@ impl FailingCall {
         self.is_read || self.code == ErrorCode::PRECONDITION_FAILED
     }
 
-    pub fn describe(&self, journal: &Journal) -> Vec<String> {
+    pub fn describe(&self, journal: &Journal) -> Cause {
         let (request, (node, service)) = (journal.body(self.request), journal.ends(self.request));
         let kind = excerpt(&journal.kind(self.request), MAX_TYPE);
         let key = json::field(&request, "key").map(|key| format!(" for key {}", excerpt(key, MAX_TYPE)));
         let (key, error) = (key.unwrap_or_default(), error_in(journal, self.reply).unwrap_or_default());
         let text = format!("{service} keeps answering the `{kind}` of {node}{key} with {error}");
-        [text].into_iter().chain(self.advice(&request)).collect()
+        let is_key_missing = self.code == ErrorCode::KEY_DOES_NOT_EXIST;
+        Cause::new(CauseKind::FailingCall { is_key_missing }, text).with_evidence(self.advice(&request))
     }
 
     fn advice(&self, request: &str) -> Option<String> {

@@ -14,7 +14,7 @@ use glomers_services::{Choices, Services};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::counts::{Counts, total};
-use super::{add_of, scalars};
+use super::{Cause, CauseKind, add_of, scalars};
 use crate::Run;
 use crate::journal::{Happening, MessageId};
 use crate::schedule::Entry;
@@ -67,22 +67,24 @@ struct Overwrite<'a> {
     read: Option<StaleReply<'a>>,
 }
 
-/// Adds to each finding the stale reads that explain it.
+/// Adds to each finding the stale read that explains it. Returns the causes, each with the index of its finding.
 pub(super) fn explain<'j>(
     findings: &mut [Finding],
     nodes: &[String],
     counts: &impl Deref<Target = Counts<'j>>,
     run: &Run,
-) {
-    let is_open =
-        |finding: &&mut Finding| finding.op_index.is_some() && !finding.kind.is_mere_unavailability();
-    let mut findings = findings.iter_mut().filter(is_open).take(MAX_FINDINGS).peekable();
+) -> Vec<(usize, Cause)> {
+    let is_open = |(_, finding): &(usize, &mut Finding)| {
+        finding.op_index.is_some() && !finding.kind.is_mere_unavailability()
+    };
+    let mut findings = findings.iter_mut().enumerate().filter(is_open).take(MAX_FINDINGS).peekable();
     let replies = if findings.peek().is_some() { replay(nodes, run) } else { Vec::new() };
     if replies.is_empty() {
-        return;
+        return Vec::new();
     }
     let overwrites = overwrites(&replies);
-    for finding in findings {
+    let mut causes = Vec::new();
+    for (place, finding) in findings {
         let (read, overwrite) = match finding.kind {
             Anomaly::ImpossibleSum => {
                 behind_sum(finding, counts, &replies, &overwrites, run).unwrap_or_default()
@@ -92,11 +94,11 @@ pub(super) fn explain<'j>(
             }
             _ => (during_operations(finding, &replies, run), None),
         };
-        finding
-            .details
-            .extend(read.into_iter().flat_map(describe_read).chain(overwrite.map(describe_overwrite)));
+        let found = [read.map(describe_read), overwrite.map(describe_overwrite)];
+        causes.extend(found.into_iter().flatten().map(|cause| (place, cause)));
         finding.messages.extend(read.map(|(reply, _)| reply.message));
     }
+    causes
 }
 
 /// The stale read that a node relied on, and the write that lost an update.
@@ -335,30 +337,32 @@ fn serve(
     Some((key, content, held))
 }
 
-fn describe_read((reply, stale): StaleReply<'_>) -> [String; 2] {
+fn describe_read((reply, stale): StaleReply<'_>) -> Cause {
     let (node, when, versions) = (reply.node, seconds(reply.time_ns), stale.versions);
     let plural = if versions == 1 { "" } else { "s" };
     let text = format!(
         "{node} read a stale value from seq-kv at {when}, {versions} version{plural} old; sequential \
          consistency allows this, so write a new value to seq-kv before a read that must be current. A `cas` that changes nothing can also succeed on an old state"
     );
-    [text, format!("  {}", describe_values(reply, stale))]
+    Cause::new(CauseKind::StaleRead, text).with_evidence([format!("  {}", describe_values(reply, stale))])
 }
 
-fn describe_overwrite(Overwrite { write, replaced, read }: Overwrite<'_>) -> String {
+fn describe_overwrite(Overwrite { write, replaced, read }: Overwrite<'_>) -> Cause {
     let (node, written) = (write.node, show(&write.held));
     let Some((reply, stale)) = read else {
         let (when, key, replaced) = (seconds(write.time_ns), write.key.told(), show(replaced));
-        return format!(
+        let text = format!(
             "{node} lowered a count in seq-kv at {when}: key {key} held {replaced}, and its `write` stored \
-             {written}; check the key, or use `cas`"
+             {written}"
         );
+        return Cause::new(CauseKind::LoweredCount, text).advising("check the key, or use `cas`");
     };
     let (when, values) = (seconds(reply.time_ns), describe_values(reply, stale));
-    format!(
+    let text = format!(
         "{node} overwrote an update after a stale read from seq-kv at {when}: {values}, and its `write` then \
-         stored {written}; use `cas` instead of `write`"
-    )
+         stored {written}"
+    );
+    Cause::new(CauseKind::Overwrite, text).advising("use `cas` instead of `write`")
 }
 
 fn show(value: &Option<Value>) -> String {

@@ -5,12 +5,11 @@
 
 use std::collections::BTreeMap;
 
-use glomers_checker::checker::Anomaly;
-use glomers_checker::checker::verdict::{Finding, seconds};
+use glomers_checker::checker::verdict::seconds;
 use glomers_protocol::{excerpt, is_client};
 use glomers_services as services;
 
-use super::MAX_TYPE;
+use super::{Cause, CauseKind, Found, MAX_TYPE};
 use crate::Run;
 use crate::journal::calls::Call;
 
@@ -26,7 +25,7 @@ const MAX_CALLS: usize = 2_000;
 
 /// Describes an unanswered call of the type that most of the slow client requests appear to have waited for.
 /// The run must have had no fault that stops a node from replying.
-pub(super) fn first_call(calls: &[Call<'_>], run: &Run) -> Option<Finding> {
+pub(super) fn first_call(calls: &[Call<'_>], run: &Run) -> Option<Found> {
     let slow: Vec<_> =
         (0..calls.len()).filter_map(|at| effects_of_slow_request(&calls[at..])).take(MAX_REQUESTS).collect();
     let mut ignored: BTreeMap<&str, Vec<(&Call<'_>, &Call<'_>)>> = BTreeMap::new();
@@ -55,11 +54,7 @@ pub(super) fn first_call(calls: &[Call<'_>], run: &Run) -> Option<Finding> {
         excerpt(&request.kind, MAX_TYPE),
         time(request.reply_delivery?.time_ns)
     )];
-    Some(Finding {
-        details,
-        messages: vec![call.message],
-        ..Finding::overall(Anomaly::UnhandledException, text)
-    })
+    Some(Found::of(Cause::new(CauseKind::NoReply, text).with_evidence(details), vec![call.message]))
 }
 
 /// If the first call is a client's request whose reply was slow, returns it with the calls that followed from
@@ -92,7 +87,7 @@ mod tests {
         let test = crate::Test { time_limit_ns: 10 * SECOND_NS, ..crate::run::tests::test("echo", 3) };
         let results = ring::run(&test, handler).1;
         assert!(!results.violations.is_empty(), "only a failed run is examined");
-        results.explanation().concat().contains("received the `ask`")
+        results.has_cause(&super::CauseKind::NoReply)
     }
 
     /// Calls the next node for each request, and fails the request a second later.

@@ -3,11 +3,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use glomers_checker::checker::Anomaly;
-use glomers_checker::checker::verdict::{Finding, seconds};
+use glomers_checker::checker::verdict::seconds;
 use glomers_protocol::{Body, ErrorCode, excerpt, json, kind, quote};
 
-use super::{MAX_TYPE, likewise};
+use super::{Cause, CauseKind, Found, MAX_TYPE, likewise};
 use crate::Run;
 use crate::journal::{Happening, Journal, MessageId};
 use crate::log::{Entry, Log};
@@ -49,7 +48,7 @@ struct Complaint<'r> {
 }
 
 /// Describes the first message that a node received from another and did not handle.
-pub(super) fn first_message(nodes: &[String], run: &Run) -> Option<Finding> {
+pub(super) fn first_message(nodes: &[String], run: &Run) -> Option<Found> {
     let journal = &run.journal;
     let lines: Vec<Vec<String>> =
         nodes.iter().zip(&run.logs).map(|(node, log)| suspects(node, log)).collect();
@@ -94,7 +93,7 @@ pub(super) fn first_message(nodes: &[String], run: &Run) -> Option<Finding> {
     let (kind, src) = (excerpt(kind, MAX_TYPE), journal.src(*message));
     let when = seconds(time_ns.saturating_sub(run.load_began_ns));
     let text = format!("{node} did not handle the `{kind}` from {src} at {when}{also}; {evidence}");
-    Some(Finding { messages: vec![*message], ..Finding::overall(Anomaly::UnhandledException, text) })
+    Some(Found::of(Cause::new(CauseKind::Unhandled(kind), text), vec![*message]))
 }
 
 /// The lines of a log that complain about a message. A phrase inside a logged JSON object does not count.

@@ -41,7 +41,7 @@ pub struct News {
 pub struct Failure {
     /// The node that got the request.
     pub node: usize,
-    /// The name of the operation.
+    /// The type of the operation's last request.
     pub operation: String,
     /// Whether the user has typed the request.
     pub is_typed: bool,
@@ -148,9 +148,12 @@ impl Live<'_> {
             }
             error => text(error),
         };
+        let (journal, mut exchanges) = (self.journal(), self.run.operations.exchanges.iter());
+        let request = exchanges
+            .rfind(|(it, op)| *op as usize == invocation && glomers_protocol::is_client(journal.src(*it)));
         Some(Failure {
             node: self.run.node_of(self.run.test.options.worker_of(process)),
-            operation: op.f.to_string(),
+            operation: request.map_or_else(|| op.f.to_string(), |(message, _)| journal.kind(*message)),
             is_typed: matches!(self.call, Some(Call::Operation { index, .. }) if index == invocation),
             error,
             reply: self.reply_to(invocation),
@@ -200,6 +203,11 @@ impl Live<'_> {
     /// A node's version and health.
     pub fn condition(&self, node: usize) -> Condition {
         self.run.nodes.cluster.condition(node)
+    }
+
+    /// Starts a copy of a build beside a running node, and saves its state. `None` if it does not start.
+    pub fn try_fresh(&mut self, node: usize, build: usize) -> Option<Result<(), String>> {
+        self.run.nodes.cluster.try_fresh(node, build)
     }
 
     /// A service's data as JSON, unless it has none.

@@ -95,7 +95,7 @@ impl<E: Environment> Successor<E> {
         plan: &Plan,
         states: &States,
         with_init: bool,
-    ) -> Result<(Successor<E>, Result<(), String>), Refusal> {
+    ) -> Result<(Successor<E>, Result<(), Refusal>), Refusal> {
         let host = runner.guest.host();
         let checkpoint = Checkpoint {
             mark: host.core.begin_event(),
@@ -125,24 +125,25 @@ impl<E: Environment> Successor<E> {
         Ok((successor, result))
     }
 
-    fn run_startup(&mut self, runner: &Runner<E>) -> Result<(), String> {
+    fn run_startup(&mut self, runner: &Runner<E>) -> Result<(), Refusal> {
         let Successor { instance, startup, .. } = self;
         let Some(saved) = &self.loaded else {
             startup.steps.push(Step::Init);
             return if self.source == Source::Fresh {
-                runner.run_step(instance, &Step::Init, None)
+                runner.run_step(instance, &Step::Init, None).map_err(Refusal::CannotStart)
             } else {
                 Ok(())
             };
         };
-        runner.restore(instance, saved, startup)?;
-        runner.start(instance, saved, startup)?;
-        self.variables = instance
-            .variables()
-            .map_err(|trap| format!("the new plugin crashed while taking over: {trap}"))?;
+        runner.restore(instance, saved, startup).map_err(Refusal::CannotLoad)?;
+        runner.start(instance, saved, startup).map_err(Refusal::CannotStart)?;
+        self.variables = instance.variables().map_err(|trap| {
+            Refusal::CannotStart(format!("the new plugin crashed while taking over: {trap}"))
+        })?;
         let started = instance.snapshot().unwrap_or_else(|trap| Err(format!("`save` crashed: {trap}")));
-        self.started = started
-            .map_err(|reason| format!("the new plugin cannot save the state that it loaded: {reason}"))?;
+        self.started = started.map_err(|reason| {
+            Refusal::CannotStart(format!("the new plugin cannot save the state that it loaded: {reason}"))
+        })?;
         startup.steps.extend([Event::ListVariables, Event::Snapshot].map(Step::Event));
         Ok(())
     }
@@ -150,11 +151,11 @@ impl<E: Environment> Successor<E> {
     fn unless_failed(
         self,
         runner: &mut Runner<E>,
-        result: Result<(), String>,
+        result: Result<(), Refusal>,
     ) -> Result<Successor<E>, Refusal> {
-        let Err(reason) = result else { return Ok(self) };
+        let Err(refusal) = result else { return Ok(self) };
         self.discard(runner);
-        Err(Refusal::CannotStart(reason))
+        Err(refusal)
     }
 
     /// Detects a `load` that merges into the values from `init`, and so brings back entries that the node has

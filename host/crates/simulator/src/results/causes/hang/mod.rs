@@ -13,7 +13,7 @@ use glomers_services as services;
 
 use self::chain::{Chain, Progress};
 use super::service_errors::{FailingCall, error_in};
-use super::{MAX_TYPE, could_always_reply, node_faults};
+use super::{Cause, CauseKind, Found, MAX_TYPE, could_always_reply, node_faults};
 use crate::Run;
 use crate::journal::calls::{self, Call};
 use crate::network::DropReason;
@@ -33,7 +33,7 @@ const MAX_FRAMES: usize = 3;
 const PROMPT_NS: u64 = 1_000_000;
 
 /// The first hang of a run. The finding's messages are the chain.
-pub(super) fn first(calls: &[Call<'_>], run: &Run) -> Option<Finding> {
+pub(super) fn first(calls: &[Call<'_>], run: &Run) -> Option<Found> {
     let max_delay_ns = run.observed.waiting.values().map(|waiting| waiting.max_delay_ns).max()?;
     // Start at the request after which a node stopped answering, because the nodes have recovered from any
     // earlier one.
@@ -68,21 +68,21 @@ pub(super) fn first(calls: &[Call<'_>], run: &Run) -> Option<Finding> {
         let omitted = MAX_LINKS - 2..links.len() - 1;
         details.splice(omitted.clone(), [format!("  … {} more calls", omitted.len())]);
     }
-    details.extend(ending(&chain, run));
-    details.extend(alternative(&chain));
-    details.extend(waiting_tasks(&chain, run).unwrap_or_default());
-    Some(Finding {
+    let mut cause = ending(&chain, run);
+    cause.lines.splice(..0, [text].into_iter().chain(details));
+    let rest = alternative(&chain).into_iter().chain(waiting_tasks(&chain, run).unwrap_or_default());
+    let warning = Finding {
         which: Some(HANG.to_owned()),
         time_ns: Some(root.sent_ns.saturating_sub(run.load_began_ns)),
         messages: chain.links.iter().map(|call| call.message).collect(),
-        details,
-        ..Finding::overall(Anomaly::Mute, text)
-    })
+        ..Finding::overall(Anomaly::Mute, String::new())
+    };
+    Some(Found::new(vec![cause, Cause::evident(CauseKind::Observation).with_evidence(rest)], warning))
 }
 
 /// Describes a type of request that no node ever answered, not even between partitions. Use it if [`first`]
 /// cannot rule out a lost message.
-pub(super) fn never_answered(calls: &[Call<'_>], run: &Run) -> Option<String> {
+pub(super) fn never_answered(calls: &[Call<'_>], run: &Run) -> Option<Cause> {
     let requests = || calls.iter().filter(|call| is_client(call.src) && call.delivery.is_some());
     // A request that causes no message may only wait in a queue, behind a call that a partition has dropped.
     let is_handled = |call: &Call<'_>| is_calm(call, run) && has_effect(call, PROMPT_NS, run);
@@ -91,11 +91,12 @@ pub(super) fn never_answered(calls: &[Call<'_>], run: &Run) -> Option<String> {
     let is_certain = could_always_reply(run) && run.offences.is_empty() && !run.faults.is_empty();
     (is_certain && alike().all(|call| call.reply.is_none())).then(|| {
         let (request, time) = (kind(first), when(first.sent_ns, run));
-        format!(
-            "no node replied to any `{request}`, not even {} {time}, when no fault was active; check that every path \
-             of that handler replies",
+        let text = format!(
+            "no node replied to any `{request}`, not even {} {time}, when no fault was active",
             first.dest
-        )
+        );
+        Cause::new(CauseKind::NeverAnswered(request), text)
+            .advising("check that every path of that handler replies")
     })
 }
 
@@ -206,29 +207,29 @@ fn alternative(chain: &Chain<'_>) -> Option<String> {
 }
 
 /// Explains why the chain's last call got no reply.
-fn ending(chain: &Chain<'_>, run: &Run) -> Vec<String> {
+fn ending(chain: &Chain<'_>, run: &Run) -> Cause {
     let (last, journal) = (chain.last(), &run.journal);
     let (node, request) = (excerpt(last.dest, MAX_TYPE), kind(last));
     if last.is_misaddressed {
-        return vec![format!("no node or service had the name {node} at that time")];
+        return Cause::observation(format!("no node or service had the name {node} at that time"));
     }
     if last.is_dropped {
-        return vec![format!(
-            "the network dropped that `{request}`, and {} did not recover; check that the call has a timeout, \
-             that the node releases its locks and slots when the call fails, and that it keeps reading its input",
-            last.src
-        )];
+        let text = format!("the network dropped that `{request}`, and {} did not recover", last.src);
+        return Cause::new(CauseKind::DroppedCall, text).advising(
+            "check that the call has a timeout, that the node releases its locks and slots when the call fails, \
+             and that it keeps reading its input",
+        );
     }
     if services::NAMES.contains(&last.dest) {
-        return vec![format!("{node} does not reply to a request that it does not understand")];
+        return Cause::observation(format!("{node} does not reply to a request that it does not understand"));
     }
     if let Some(text) = stray_reply(last, run) {
-        return vec![text];
+        return Cause::new(CauseKind::NoReply, text);
     }
     if let Some(start) = chain.start_of_cycle() {
         let callers: Vec<&str> = chain.links[start..].iter().map(|link| link.src).collect();
         let cycle = format!("{} → {node}", callers.join(" → "));
-        return vec![if is_deadlock(chain) {
+        let text = if is_deadlock(chain) {
             format!(
                 "the calls form a cycle, {cycle}: probably a deadlock, as when a node holds a lock or stops reading its input while it waits for a reply"
             )
@@ -237,10 +238,13 @@ fn ending(chain: &Chain<'_>, run: &Run) -> Vec<String> {
                 "the nodes may wait for each other, {cycle}: a deadlock, if each holds a lock during its call"
             )
         } else {
-            format!(
-                "nodes call each other in a cycle, {cycle}, and none of these calls gets a reply; check that the `{request}` handler replies on every path, and needs no lock that is held during a call"
-            )
-        }];
+            let text =
+                format!("nodes call each other in a cycle, {cycle}, and none of these calls gets a reply");
+            return Cause::new(CauseKind::Cycle, text).advising(&format!(
+                "check that the `{request}` handler replies on every path, and needs no lock that is held during a call"
+            ));
+        };
+        return Cause::new(CauseKind::Cycle, text);
     }
     let error = chain.last_answered.and_then(|call| error_in(journal, call.reply?));
     if let Some(failed) = chain.last_answered.filter(|_| error.is_some())
@@ -260,15 +264,20 @@ fn ending(chain: &Chain<'_>, run: &Run) -> Vec<String> {
             error.unwrap_or_default()
         ))
     });
-    let reason = match chain.progress {
-        Progress::Continues => {
-            "it handled later requests, so check that every path of that handler replies, and that none blocks"
-        }
-        Progress::Stopped | Progress::Unknown => {
-            "its handler returned without a reply, or still waits, for example for a lock"
-        }
+    let (cause, reason) = match chain.progress {
+        Progress::Continues => (
+            Cause::evident(CauseKind::SkippedReply)
+                .advising("check that every path of that handler replies, and that none blocks"),
+            "it handled later requests",
+        ),
+        Progress::Stopped | Progress::Unknown => (
+            Cause::evident(CauseKind::NoReply),
+            "its handler returned without a reply, or still waits, for example for a lock",
+        ),
     };
-    answered.into_iter().chain([format!("the `{request}` got no further than {node}: {reason}")]).collect()
+    cause.with_evidence(
+        answered.into_iter().chain([format!("the `{request}` got no further than {node}: {reason}")]),
+    )
 }
 
 /// Describes an attempt to answer a call, which had no `in_reply_to` or went to its own sender.
