@@ -306,21 +306,17 @@ impl Printer<'_> {
                 let is_gravest = outcome.results.gravest().is_some_and(|it| it.problem() == *problem);
                 let help = if is_gravest { diagnosis::help(&outcome.results) } else { String::new() };
                 mark_answer(&finding, &format!("{help}  {}", self.replay));
-                // A shrunk run has its own evidence and remedy.
+                // A shrunk run has its own evidence, remedy and replay.
                 if why_large(problem).is_some() || self.arguments.first || self.next_steps.len() > MAX_SHRUNK
                 {
                     format!("{finding}{help}  {}", self.replay)
                 } else {
-                    let settings = self.settings("  ", &candidate.test);
-                    format!("{heading}{skew}{settings}  {}", self.replay)
+                    format!("{heading}{skew}").trim_end().to_owned()
                 }
             }
             (Event::NoTimeToShrink(_), ..) => {
-                let evidence = self
-                    .next_steps
-                    .last()
-                    .and_then(|(problem, _)| self.details.get(problem)?.rsplit_once('\n'));
-                format!("  not shrunk, because the hunt has ended\n  {}", evidence.unwrap_or_default().0)
+                let details = self.next_steps.last().and_then(|(problem, _)| self.details.get(problem));
+                format!("  not shrunk, because the hunt has ended\n{}", details.map_or("", String::as_str))
             }
             (Event::Shrunk { .. }, ..) => String::new(),
             (Event::ShrinkingOthers(problem), ..) => {

@@ -436,7 +436,7 @@ fn a_cause_and_its_remedy_fit_the_mistake() {
             ("4", Some(&counter(&to_all("2 * delta"))), ["too high", "help: apply each addition once"]),
             ("2", Some(clock), ["Duplicate ID", "a counter"]),
             ("6c", Some(txn), ["(G1", "transaction in one step"]),
-            ("3b", Some(set), ["has a Set", "help: convert that collection"]),
+            ("3b", Some(set), ["has a Set", "help: correct the mistake"]),
             ("5a", None, ["cause: n0 returned this offset for two", "help: give each message"]),
         ] {
             let mut project = Project::new(challenge, "js");
@@ -464,6 +464,13 @@ fn a_command_without_code_takes_the_projects_test() {
         project.run("host test -- 3c", 254).assert_shows(&["--program"]);
         project.run("host test -w unique-ids --time-limit 2", 1).assert_shows(&["unique-ids on 5 nodes"]);
         project.run("host test 3c --seed 3 --nemesis none", 0);
+        assert!(
+            project
+                .terminal
+                .run("host hunt 3d --runs 1 --first --node-count 2")
+                .all
+                .contains("hunting with partition")
+        );
         project.run("host hunt 3c --nemesis none --runs 1", 0).assert_shows(&["hunting without faults"]);
         let tip = project.run("host challenges 1 --program . --env 'A=b c' --trace -- 2 'd e'", 254);
         assert!(tip.all.replace('\n', "").contains(" --env 'A=b c' -- 2 'd e'"), "{}", tip.all);
@@ -500,11 +507,10 @@ fn a_named_challenge_applies_to_named_code() {
         let mut project = Project::with_bug("3b", "no-retries");
         project.run("host test 3c --plugin . --seed 3", 1).assert_shows(&["challenge 3c", "partition"]);
         project.run("host new ../program --challenge 3c --lang js && cd ../program", 0);
-        // Maelstrom passes such a word to the node, and so do scripts for it.
-        let passed = project.terminal.run("host test 3c --program . --time-limit 1 -q");
-        passed.assert_shows(&["`3c` is passed to the program", "without -w, the workload is lin-kv"]);
-        let command = passed.after("run: ").replace(" -q", "");
-        let tested = project.run(&command, 1);
+        // Maelstrom passes such a word to the node, and so do scripts for it, which name their workload.
+        let passed = project.terminal.run("host test 3c -w echo --program . --time-limit 1");
+        assert!(unwrapped(&passed.all).contains("-- 3c"), "{}", passed.all);
+        let tested = project.run("host test 3c --program . --time-limit 1", 1);
         assert!(
             tested.all.contains("broadcast on 5 nodes") && !tested.all.contains("-- 3c"),
             "{}",

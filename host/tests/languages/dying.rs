@@ -11,7 +11,7 @@ use super::support::{INIT, host, host_ok, new_project};
 /// What a request leads to: the reason, and each of the frames in their order. `*` stands for any text.
 type Death = (&'static str, &'static str, &'static [&'static str]);
 
-const OVERFLOW: &str = "stack overflow: infinite recursion, or too much data on the stack";
+const OVERFLOW: &str = "stack overflow: infinite recursion, or too much data on the stack, whose limit is *";
 const MEMORY: &str = "the plugin needs more than its memory limit of 256 MiB (--max-memory)";
 const EXIT: &str =
     "the plugin called exit(0); only the host may stop a node, so return from the handler instead";

@@ -58,6 +58,7 @@ mod python;
 mod python_packages;
 mod recoveries;
 mod releases;
+mod remedies;
 mod remembering;
 mod repeated_work;
 mod repository;

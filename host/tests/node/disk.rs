@@ -168,6 +168,7 @@ fn a_second_process_on_the_same_disk_is_refused() {
     let ending = second.finish();
     assert!(!ending.status.success());
     assert!(ending.stderr.contains("another process is running this node"), "{}", ending.stderr);
+    assert!(!ending.stderr.contains("plugin crashed"), "{}", ending.stderr);
     assert_eq!(ending.stderr.contains("; stop process "), cfg!(target_os = "linux"), "{}", ending.stderr);
 }
 
@@ -209,6 +210,8 @@ fn a_disk_holds_as_much_as_it_may_and_no_more() {
         node.expect_told(r#"{"not written":"b","error":"full"}"#);
         node.expect_told(r#"{"not written":"c","error":"too-large"}"#);
         node.expect_told(r#"{"read":"b","found":null}"#);
+        let log = node.finish().stderr;
+        assert!(log.contains("10 bytes (--max-disk)") && log.contains("6 bytes (--max-value)"), "{log}");
     }
 }
 

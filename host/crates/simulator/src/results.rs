@@ -188,7 +188,7 @@ impl Results {
         (self.workload, self.aborted) = (Checked::unknown(), Some(aborted.clone()));
         self.doubt = None;
         if let Failure::Refused { unhandled: Some(kind), .. } = &aborted.failure {
-            self.causes.push(Cause::evident(CauseKind::Unhandled(kind.clone())));
+            self.causes.push(Cause::evident(CauseKind::Unhandled).about(kind));
         }
         self
     }

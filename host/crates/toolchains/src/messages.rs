@@ -200,6 +200,20 @@ mod tests {
     }
 
     #[test]
+    fn a_compile_error_is_to_be_corrected_at_its_place() {
+        for (messages, place) in [
+            ("error[E0425]: cannot find value `x`\n --> src/lib.rs:3:5", "at src/lib.rs:3,"),
+            ("# mine\n./plugin.go:12:3: undefined: x", "at ./plugin.go:12,"),
+            ("nxt is not defined\n    at look (plugin.js:3)", "at plugin.js:3,"),
+            ("a.c:1:1: warning: unused\na.c:9:1: error: no such type", "above,"),
+            ("cannot reach 127.0.0.1:80", "above,"),
+        ] {
+            let remedy = DoesNotCompile { name: "mine".to_owned(), messages: messages.to_owned() }.remedy();
+            assert!(remedy.starts_with(&format!("correct the error {place}")), "{remedy}");
+        }
+    }
+
+    #[test]
     fn only_the_first_error_is_shown_in_full() {
         let rust = "warning: unused: `error`\n --> src/lib.rs:1:1\n\nerror[E0425]: cannot find value `x`\n --> src/lib.rs:3:5\n  |\n\n\
                     error: aborting due to 1 previous error\n";

@@ -128,7 +128,7 @@ impl Process {
             log(&format!("the plugin crashed {occasion}:"));
         }
         log(&trap.reason);
-        trap.frames.iter().for_each(|frame| log(&format!("    at {frame}")));
+        trap.frames.iter().filter(|_| !is_disk_failure).for_each(|frame| log(&format!("    at {frame}")));
     }
 }
 

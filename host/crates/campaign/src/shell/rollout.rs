@@ -115,6 +115,7 @@ impl Session<'_, '_> {
         };
         self.console.inform(&match hindrance {
             _ if !starts => "This build does not start on an empty node either. Correct it, and save the file.".to_owned(),
+            Hindrance::Start if !self.rollout.is_reset => format!("Correct that error, and save the file. If the old state caused it, type {fresh}."),
             Hindrance::State if !self.rollout.is_reset => format!(
                 "To keep the data, increase the state's version and {}. To discard the fields that do not fit, type `reset`.",
                 way_to_convert(&self.rollout.build)

@@ -1,6 +1,5 @@
 //! Chooses one remedy for the targets that a run has missed.
 
-use glomers_checker::checker::Anomaly;
 use glomers_report::diagnosis::labelled;
 use glomers_report::traffic::spreads_values;
 use glomers_simulator::Test;
@@ -14,10 +13,7 @@ pub fn help(targets: &[Target], test: &Test, Outcome { run, results, .. }: &Outc
     let is_missed = |it: &&Target| it.is_missed(results) && it.figure.of(results).is_finite();
     let missed = Vec::from_iter(in_force(targets).filter(is_missed).map(|it| it.figure));
     let usual = remedy(&missed, spreads_values(test.workload.name()));
-    labelled(usual.and_then(|usual| match late_replies(run) {
-        Some(cause) => cause.remedy(Anomaly::NetTimeout),
-        None => Some(usual.to_owned()),
-    }))
+    labelled(usual.map(|usual| late_replies(run).and_then(|it| it.remedy()).unwrap_or(usual.to_owned())))
 }
 
 fn remedy(missed: &[Figure], spreads_values: bool) -> Option<&'static str> {

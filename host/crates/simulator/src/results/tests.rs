@@ -3,6 +3,7 @@
 mod recovery;
 mod replies;
 pub(crate) mod ring;
+mod waits;
 mod writes;
 
 use serde_json::json;

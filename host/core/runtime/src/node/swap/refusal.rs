@@ -53,6 +53,8 @@ pub enum Hindrance {
     Wait,
     /// The version does not fit the state.
     State,
+    /// The version has failed at its start.
+    Start,
     /// Anything else, or nothing.
     #[default]
     Other,

@@ -85,6 +85,7 @@ pub(super) fn refusal<E: Environment>(
     swap.hindrance = match refusal {
         _ if swaps_later => Hindrance::Wait,
         Refusal::CannotLoad(_) => Hindrance::State,
+        Refusal::CannotStart(_) => Hindrance::Start,
         _ if lost.contains(&Data::State) || lost.contains(&Data::Conversion) => Hindrance::State,
         _ => Hindrance::Other,
     };

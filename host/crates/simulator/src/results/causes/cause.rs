@@ -13,91 +13,62 @@ pub struct Cause {
     pub lines: Vec<String>,
     /// Advice that needs the last line as its context.
     advice: Option<String>,
+    subject: Option<String>,
 }
 
-/// The kinds of [`Cause`]. An earlier one can be the reason for a later one, so it supplies the remedy.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum CauseKind {
-    /// A node has no handler for this type of message.
-    Unhandled(String),
-    /// A message exceeded the buffer of Go's scanner.
-    LongLine,
-    /// A node crashed, and its stack is known.
-    Crash,
-    /// No request of this type got a reply.
-    NeverAnswered(String),
-    /// Calls wait for each other.
-    Cycle,
-    /// A `write` was based on a stale read.
-    Overwrite,
-    /// IDs were rounded to a float.
-    RoundedIds,
-    /// A crash lost a write that had not been synced when the node replied.
-    LostSync,
-    /// A request was acknowledged after its `cas` had failed.
-    FailedCas,
-    /// A `write` lowered a count.
-    LoweredCount,
-    /// A node did not recover from a dropped call.
-    DroppedCall,
-    /// A handler replies only on some paths.
-    SkippedReply,
-    /// A reply could not be understood.
-    MalformedReply,
-    /// An exception ended a task or a handler.
-    Uncaught,
-    /// The network dropped every message that carried a value.
-    Dropped,
-    /// A language runtime warned of a mistake.
-    RuntimeWarning,
-    /// No read returned anything.
-    EmptyReads {
-        /// Whether the nodes also sent each other nothing.
-        is_silent: bool,
-    },
-    /// A call to a service keeps failing.
-    FailingCall {
-        /// Whether its key does not exist.
-        is_key_missing: bool,
-    },
-    /// A request never got a reply.
-    NoReply,
-    /// The nodes sent each other nothing.
-    Silence,
-    /// A restart erased a node's memory.
-    Restart,
-    /// A node repeated an ID or an offset after a restart.
-    RepeatedAfterRestart,
-    /// A node repeated an ID without a restart.
-    RepeatedId,
-    /// A number came back as a string.
-    ChangedType,
-    /// A node lacks a value that it acknowledged.
-    NotStored,
-    /// A value did not go beyond its first receivers.
-    NotForwarded,
-    /// A counter is too high.
-    Surplus,
-    /// A counter is too low.
-    Deficit {
-        /// Whether its service lacks additions too.
-        is_in_store: bool,
-    },
-    /// The nodes end with different counts.
-    Divergence {
-        /// Whether the network lost messages.
-        has_losses: bool,
-    },
-    /// A node relied on a stale read.
-    StaleRead,
-    /// Replies keep arriving after their calls' timeouts.
-    LateReplies,
-    /// The nodes logged an exception, or one error again and again.
-    LoggedError,
-    /// The nodes never returned each other's writes.
-    Unreplicated,
-    /// A fact without a remedy of its own.
-    Observation,
+/// Defines each kind of cause with its remedy, so that none lacks a decision about it.
+macro_rules! cause_kinds {
+    ($($kind:ident $remedy:literal,)*) => {
+        /// The kinds of [`Cause`], each with its remedy. An earlier one can be the reason for a later one.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+        pub enum CauseKind { $(#[doc = concat!("Remedy: ", $remedy)] $kind,)* }
+
+        const REMEDIES: &[&str] = &[$($remedy,)*];
+    };
+}
+
+// A cause with an empty remedy has only its own advice, if any.
+cause_kinds! {
+    Unhandled "register a handler for that type of message",
+    LongLine "",
+    Crash "correct the code at the first line of that stack, or catch the error there",
+    NeverAnswered "send a reply on every path of that handler",
+    Cycle "release every lock before you call another node, and reply on every path of the handler",
+    Overwrite "update the key with `cas` instead of `write`; if `cas` fails, read again and retry",
+    RoundedIds "send the IDs as strings",
+    LostSync "wait for the disk's sync before you reply",
+    FailedCas "",
+    LoweredCount "",
+    DroppedCall "",
+    SkippedReply "",
+    MalformedReply "reply with the type and the fields that the request expects",
+    Uncaught "correct the code at the first line of that stack, or catch the error there",
+    Dropped "send each value again until its receiver acknowledges it",
+    RuntimeWarning "correct the mistake that this warning names",
+    EmptyReadsInSilence "store each value, send it to the other nodes, and return all stored values in `read`",
+    EmptyReads "store each value, and return all stored values in `read`",
+    MissingKey "treat error 20 as an empty value, and create the key with `create_if_not_exists`",
+    FailingCall "",
+    NoReply "reply on every path of that handler",
+    UnsentValues "send each new value to the other nodes",
+    Silence "share each update with the other nodes, by messages or through a service",
+    Restart "if the test passes with `--nemesis none`, keep each update on disk or in a service, and load it at the start",
+    IdAfterRestart "add a part to each ID that differs after a restart, or keep the counter on disk",
+    OffsetAfterRestart "keep each key's log on disk or in a service",
+    RepeatedId "give each ID a counter, and increment and read it in one step",
+    ChangedType "return each value with the type that it came with",
+    NotStored "store each value before you acknowledge it, and never remove or replace stored values",
+    NotForwarded "forward each new value without a long delay, also if it came from another node",
+    Surplus "apply each addition once, even if a call or a message is repeated",
+    StoredDeficit "add each request's `delta` in one atomic step, such as a `cas` that you retry until it succeeds",
+    Deficit "add each request's `delta` to a separate count for its node, and let `read` sum the counts of all nodes",
+    DivergenceAfterLoss "send each node's count to the others again and again, and let `read` sum the counts of all nodes",
+    Divergence "let `read` include the additions of every node",
+    StaleRead "write a new value to seq-kv before a read that must be current, or use lin-kv",
+    LateReplies "give those calls a timeout that is longer than their round trip",
+    LoggedError "look at the code that logs this error",
+    Unreplicated "send the writes of each transaction to the other nodes, and apply them there under the same keys",
+    Observation "",
 }
 
 const OWN_OFFSET: &str = "give each message of a key its own offset; with several nodes, let one assign them, or reserve each with `cas`";
@@ -105,21 +76,20 @@ const OWN_OFFSET: &str = "give each message of a key its own offset; with severa
 impl Results {
     /// The remedy of the deepest cause. If no cause is known, it is the rule that the failure breaks.
     pub fn remedy(&self) -> Option<String> {
-        let anomaly = self.gravest().or(self.unjudged.first()).map_or(Anomaly::NothingJudged, |it| it.kind);
         match self.causes.first().filter(|cause| cause.kind != CauseKind::Observation) {
-            Some(cause) => cause.remedy(anomaly),
-            None => broken_rule(anomaly, self).map(str::to_owned),
+            Some(cause) => cause.remedy(),
+            None => broken_rule(self.gravest().or(self.unjudged.first())?.kind, self).map(str::to_owned),
         }
     }
 }
 
 impl Cause {
     pub(crate) fn new(kind: CauseKind, text: String) -> Cause {
-        Cause { kind, lines: vec![text], advice: None }
+        Cause::evident(kind).with_evidence([text])
     }
 
     pub(crate) fn evident(kind: CauseKind) -> Cause {
-        Cause { kind, lines: Vec::new(), advice: None }
+        Cause { kind, lines: Vec::new(), advice: None, subject: None }
     }
 
     pub(crate) fn observation(text: String) -> Cause {
@@ -144,68 +114,21 @@ impl Cause {
         lines
     }
 
-    /// What to do about this cause of `anomaly`. `None` if the cause does not tell.
-    pub fn remedy(&self, anomaly: Anomaly) -> Option<String> {
-        use CauseKind::*;
-        let remedy = match &self.kind {
-            Unhandled(kind) => return Some(format!("register a handler for `{kind}`")),
-            NeverAnswered(kind) => {
-                return Some(format!("send a reply on every path of the `{kind}` handler"));
+    /// Names the type of message that the remedy is about.
+    pub(crate) fn about(self, kind: &str) -> Cause {
+        Cause { subject: Some(kind.to_owned()), ..self }
+    }
+
+    /// What to do about this cause. `None` if it does not tell.
+    pub fn remedy(&self) -> Option<String> {
+        match (self.kind, &self.subject, REMEDIES[self.kind as usize]) {
+            (CauseKind::Unhandled, Some(kind), _) => Some(format!("register a handler for `{kind}`")),
+            (CauseKind::NeverAnswered, Some(kind), _) => {
+                Some(format!("send a reply on every path of the `{kind}` handler"))
             }
-            LongLine | FailedCas | LoweredCount | DroppedCall | SkippedReply => return self.advice.clone(),
-            Crash | Uncaught => "correct the code at the first line of that stack, or catch the error there",
-            Cycle => {
-                "release every lock before you call another node, and reply on every path of the handler"
-            }
-            Overwrite => "update the key with `cas` instead of `write`; if `cas` fails, read again and retry",
-            RoundedIds => "send the IDs as strings",
-            LostSync => "wait for the disk's sync before you reply",
-            MalformedReply => "reply with the type and the fields that the request expects",
-            Dropped => "send each value again until its receiver acknowledges it",
-            RuntimeWarning => "correct the mistake that this warning names",
-            EmptyReads { is_silent: true } => {
-                "store each value, send it to the other nodes, and return all stored values in `read`"
-            }
-            EmptyReads { is_silent: false } => "store each value, and return all stored values in `read`",
-            FailingCall { is_key_missing: true } => {
-                "treat error 20 as an empty value, and create the key with `create_if_not_exists`"
-            }
-            NoReply => "reply on every path of that handler",
-            Silence if anomaly == Anomaly::LostElement => "send each new value to the other nodes",
-            Silence => "share each update with the other nodes, by messages or through a service",
-            Restart => {
-                "if the test passes with `--nemesis none`, keep each update on disk or in a service, and load it at the start"
-            }
-            RepeatedAfterRestart if anomaly == Anomaly::DuplicateId => {
-                "add a part to each ID that differs after a restart, or keep the counter on disk"
-            }
-            RepeatedAfterRestart => "keep each key's log on disk or in a service",
-            RepeatedId => "give each ID a counter, and increment and read it in one step",
-            ChangedType => "return each value with the type that it came with",
-            NotStored => {
-                "store each value before you acknowledge it, and never remove or replace stored values"
-            }
-            NotForwarded => "forward each new value without a long delay, also if it came from another node",
-            Surplus => "apply each addition once, even if a call or a message is repeated",
-            Deficit { is_in_store: true } => {
-                "add each request's `delta` in one atomic step, such as a `cas` that you retry until it succeeds"
-            }
-            Deficit { is_in_store: false } => {
-                "add each request's `delta` to a separate count for its node, and let `read` sum the counts of all nodes"
-            }
-            Divergence { has_losses: true } => {
-                "send each node's count to the others again and again, and let `read` sum the counts of all nodes"
-            }
-            Divergence { has_losses: false } => "let `read` include the additions of every node",
-            StaleRead => "write a new value to seq-kv before a read that must be current, or use lin-kv",
-            LateReplies => "give those calls a timeout that is longer than their round trip",
-            LoggedError => "look at the code that logs this error",
-            Unreplicated => {
-                "send the writes of each transaction to the other nodes, and apply them there under the same keys"
-            }
-            FailingCall { is_key_missing: false } | Observation => return None,
-        };
-        Some(remedy.to_owned())
+            (.., "") => self.advice.clone(),
+            (.., remedy) => Some(remedy.to_owned()),
+        }
     }
 }
 

@@ -22,7 +22,7 @@ pub(super) fn explain(finding: &Finding, run: &Run) -> Option<Cause> {
         return Some(Cause::observation(of_two_nodes(node, other, &run.history)));
     }
     match restart_ns(node, &first, &second, run) {
-        Some(time_ns) => Some(after_restart(node, time_ns, "ID")),
+        Some(time_ns) => Some(Cause::new(CauseKind::IdAfterRestart, after_restart(node, time_ns, "ID"))),
         None => could_always_reply(run).then(|| {
             Cause::new(CauseKind::RepeatedId, format!("{node} repeated its own ID, without a restart"))
         }),
@@ -37,14 +37,13 @@ pub(super) fn explain_offset(finding: &Finding, run: &Run) -> Option<Cause> {
         _ if node != other => {
             Cause::observation(format!("{node} and {other} each returned this offset for a `send`"))
         }
-        Some(time_ns) => after_restart(node, time_ns, "offset"),
+        Some(time_ns) => Cause::new(CauseKind::OffsetAfterRestart, after_restart(node, time_ns, "offset")),
         None => Cause::observation(format!("{node} returned this offset for two `send` requests")),
     })
 }
 
-fn after_restart(node: &str, time_ns: u64, what: &str) -> Cause {
-    let text = format!("{node} was restarted at {}, and then returned an earlier {what}", seconds(time_ns));
-    Cause::new(CauseKind::RepeatedAfterRestart, text)
+fn after_restart(node: &str, time_ns: u64, what: &str) -> String {
+    format!("{node} was restarted at {}, and then returned an earlier {what}", seconds(time_ns))
 }
 
 /// The first two operations that a finding involves, each with its node.

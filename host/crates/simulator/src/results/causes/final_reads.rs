@@ -87,12 +87,12 @@ fn of_counter(final_reads: &BTreeMap<&str, &Op>, counts: &Counts<'_>, run: &Run)
         ),
         _ if lowest != highest && !is_stored => {
             let text = format!("the nodes end with different counts, from {lowest} to {highest}{drops}");
-            Cause::new(CauseKind::Divergence { has_losses }, text)
+            Cause::new(if has_losses { CauseKind::DivergenceAfterLoss } else { CauseKind::Divergence }, text)
         }
         _ if highest < low => {
             let store = if is_stored { ", and the store lacks additions too" } else { "" };
             let text = format!("every final read is at least {} too low{store}", low - highest);
-            Cause::new(CauseKind::Deficit { is_in_store: is_stored }, text)
+            Cause::new(if is_stored { CauseKind::StoredDeficit } else { CauseKind::Deficit }, text)
         }
         _ => return None,
     })

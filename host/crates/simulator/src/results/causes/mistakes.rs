@@ -99,9 +99,8 @@ fn empty_reads(finding: &Finding, is_silent: bool, run: &Run) -> Option<Cause> {
         && node_faults(run).next().is_none()
         && reads.peek().is_some()
         && reads.all(|read| read.value.elements().is_some_and(|it| it.into_iter().next().is_none()));
-    is_empty.then(|| {
-        Cause::new(CauseKind::EmptyReads { is_silent }, "every `read` returned an empty list".to_owned())
-    })
+    let kind = if is_silent { CauseKind::EmptyReadsInSilence } else { CauseKind::EmptyReads };
+    is_empty.then(|| Cause::new(kind, "every `read` returned an empty list".to_owned()))
 }
 
 /// Explains a wrong result in a cluster whose nodes sent no message to each other or to a service.
@@ -113,13 +112,15 @@ fn silence(results: &Results, finding: &Finding, nodes: &[String], run: &Run) ->
     let is_silent = || {
         journal.messages().all(|message| is_client(journal.src(message)) || is_client(journal.dest(message)))
     };
+    let kind =
+        if finding.kind == Anomaly::LostElement { CauseKind::UnsentValues } else { CauseKind::Silence };
     let text = "no node sent a message to another node or to a service, so each knows only what its own clients told it";
     (nodes.len() > 1
         && is_wrong_result
         && may_need_messages(finding, run)
         && is_journal_complete(run)
         && is_silent())
-    .then(|| Cause::new(CauseKind::Silence, text.to_owned()))
+    .then(|| Cause::new(kind, text.to_owned()))
 }
 
 /// Whether a message between nodes could have prevented a finding. It could not if a node contradicts itself.

@@ -112,14 +112,14 @@ pub(super) fn explain(mut results: Results, nodes: &[String], run: &Run) -> Resu
             results.add(final_reads::explain(&finding, &counts, run));
         }
         // These causes are not among the details, which a replay must write as the stored run has them.
-        if !results.has_cause(&CauseKind::RepeatedAfterRestart) {
+        if !results.has_cause(CauseKind::OffsetAfterRestart) {
             results.causes.extend(restarts::explain(&finding, nodes, run));
         }
         results.causes.extend(restarts::lost_sync(&finding, nodes, run));
     }
     let is_slowed =
         |kind: Anomaly| may_be_late(kind) || kind.is_mere_unavailability() || kind == Anomaly::NoProgress;
-    if anomaly.is_none_or(is_slowed) && could_always_reply(run) && !results.has_cause(&CauseKind::Cycle) {
+    if anomaly.is_none_or(is_slowed) && could_always_reply(run) && !results.has_cause(CauseKind::Cycle) {
         let found = timeouts::cycle(&calls, run).or_else(|| timeouts::late_among(&calls, run));
         found.into_iter().for_each(|cause| results.add_found(Found::of(cause, Vec::new())));
     }
@@ -130,14 +130,14 @@ pub(super) fn explain(mut results: Results, nodes: &[String], run: &Run) -> Resu
         logged::repeated_error(nodes, run).into_iter().for_each(|found| results.add_found(found));
     }
     results.causes.extend(results.evident_cause(run));
-    results.causes.sort_by(|one, other| one.kind.cmp(&other.kind));
+    results.causes.sort_by_key(|cause| cause.kind);
     results
 }
 
 impl Results {
     /// Whether the run's failure has a cause of this kind.
-    pub fn has_cause(&self, kind: &CauseKind) -> bool {
-        self.causes.iter().any(|cause| cause.kind == *kind)
+    pub fn has_cause(&self, kind: CauseKind) -> bool {
+        self.causes.iter().any(|cause| cause.kind == kind)
     }
 
     /// Adds causes to the finding that summaries print.
@@ -168,7 +168,7 @@ impl Results {
             return self.add(causes);
         }
         // A node that waits does not store or forward a value.
-        let loses_values = causes[0].kind == CauseKind::Cycle && !self.has_cause(&CauseKind::Dropped);
+        let loses_values = causes[0].kind == CauseKind::Cycle && !self.has_cause(CauseKind::Dropped);
         if anomaly.is_none_or(|kind| kind == Anomaly::LostElement && loses_values) {
             self.causes.extend(causes);
         }

@@ -93,8 +93,9 @@ impl FailingCall {
         let key = json::field(&request, "key").map(|key| format!(" for key {}", excerpt(key, MAX_TYPE)));
         let (key, error) = (key.unwrap_or_default(), error_in(journal, self.reply).unwrap_or_default());
         let text = format!("{service} keeps answering the `{kind}` of {node}{key} with {error}");
-        let is_key_missing = self.code == ErrorCode::KEY_DOES_NOT_EXIST;
-        Cause::new(CauseKind::FailingCall { is_key_missing }, text).with_evidence(self.advice(&request))
+        let is_missing = self.code == ErrorCode::KEY_DOES_NOT_EXIST;
+        Cause::new(if is_missing { CauseKind::MissingKey } else { CauseKind::FailingCall }, text)
+            .with_evidence(self.advice(&request))
     }
 
     fn advice(&self, request: &str) -> Option<String> {

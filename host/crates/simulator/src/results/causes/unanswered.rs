@@ -87,7 +87,7 @@ mod tests {
         let test = crate::Test { time_limit_ns: 10 * SECOND_NS, ..crate::run::tests::test("echo", 3) };
         let results = ring::run(&test, handler).1;
         assert!(!results.violations.is_empty(), "only a failed run is examined");
-        results.has_cause(&super::CauseKind::NoReply)
+        results.has_cause(super::CauseKind::NoReply)
     }
 
     /// Calls the next node for each request, and fails the request a second later.

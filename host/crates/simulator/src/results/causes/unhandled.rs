@@ -93,7 +93,7 @@ pub(super) fn first_message(nodes: &[String], run: &Run) -> Option<Found> {
     let (kind, src) = (excerpt(kind, MAX_TYPE), journal.src(*message));
     let when = seconds(time_ns.saturating_sub(run.load_began_ns));
     let text = format!("{node} did not handle the `{kind}` from {src} at {when}{also}; {evidence}");
-    Some(Found::of(Cause::new(CauseKind::Unhandled(kind), text), vec![*message]))
+    Some(Found::of(Cause::new(CauseKind::Unhandled, text).about(&kind), vec![*message]))
 }
 
 /// The lines of a log that complain about a message. A phrase inside a logged JSON object does not count.

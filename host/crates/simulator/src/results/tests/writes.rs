@@ -3,11 +3,19 @@
 use super::*;
 
 fn explanation(nodes: usize, handler: Handler) -> String {
+    results(nodes, handler).explanation().join("\n")
+}
+
+fn blames_cas(nodes: usize, handler: Handler) -> bool {
+    results(nodes, handler).has_cause(CauseKind::FailedCas)
+}
+
+fn results(nodes: usize, handler: Handler) -> Results {
     let mut test = Test { rate: 100.0, ..test_of("g-counter", nodes, 2) };
     test.network.latency.mean_ms = 5;
     let results = ring::run(&test, handler).1;
     assert_eq!(results.valid, Valid::False);
-    results.explanation().join("\n")
+    results
 }
 
 /// Reads the sum and then sends the request that `update` builds from it and the delta. It ignores a failed
@@ -34,7 +42,7 @@ fn write(key: &str, value: i64) -> serde_json::Value {
 #[test]
 fn a_write_is_blamed_only_if_it_lost_a_count() {
     let replaces: Handler = |node, message| stores(node, message, |_, delta| write("sum", delta + 1));
-    assert!(explanation(1, replaces).contains("lowered a count"));
+    assert!(results(1, replaces).has_cause(CauseKind::LoweredCount));
     let adds: Handler = |node, message| stores(node, message, |sum, delta| write("sum", sum + delta));
     assert!(explanation(3, adds).contains("its `write`"));
     let repeats: Handler = |node, message| stores(node, message, |_, _| write("sum", 6));
@@ -119,8 +127,17 @@ fn an_acknowledgement_after_a_failed_cas_is_named() {
             |sum, delta| json!({"type": "cas", "key": "sum", "from": sum, "to": sum + delta, "create_if_not_exists": true}),
         )
     };
-    assert!(explanation(3, tries_once).contains("its `cas` had failed"));
-    assert!(!explanation(1, tries_once).contains("its `cas` had failed"), "one node has no conflicts");
+    assert!(blames_cas(3, tries_once));
+    assert!(!blames_cas(1, tries_once), "one node has no conflicts");
+    let is_too_high: Handler = |node, message| match message.kind() {
+        "read" => node.reply_with(message, json!({"value": 1_000_000})),
+        _ => stores(
+            node,
+            message,
+            |sum, delta| json!({"type": "cas", "key": "sum", "from": -1, "to": sum + delta}),
+        ),
+    };
+    assert!(!blames_cas(3, is_too_high), "a failed `cas` cannot add anything");
 }
 
 #[test]
@@ -142,7 +159,7 @@ fn a_failed_cas_is_not_blamed_if_the_node_stores_the_addition_later() {
         }
     }
     for nodes in [1, 3] {
-        let is_blamed = |handler| explanation(nodes, handler).contains("its `cas` had failed");
+        let is_blamed = |handler| blames_cas(nodes, handler);
         assert_eq!([lags::<false>, lags::<true>].map(is_blamed), [true, false], "{nodes} nodes");
     }
 }
@@ -167,7 +184,7 @@ fn only_the_keys_that_hold_counts_show_whether_an_addition_was_stored() {
     fn keep(key: &str, value: i64) -> serde_json::Value {
         json!({"type": "cas", "key": key, "from": value, "to": value, "create_if_not_exists": true})
     }
-    let is_blamed = |handler| explanation(1, handler).contains("its `cas` had failed");
+    let is_blamed = |handler| blames_cas(1, handler);
     assert!(is_blamed(|node, message| lags(node, message, |sum| vec![write("barrier", sum)])));
     assert!(is_blamed(|node, message| lags(node, message, |_| vec![keep("sum", 1)])));
     assert!(!is_blamed(|node, message| lags(node, message, |sum| vec![
@@ -250,7 +267,7 @@ fn a_cas_between_peers_is_not_blamed() {
             _ => std::mem::take(&mut node.open).iter().for_each(|add| node.reply_with(add, json!({}))),
         }
     }
-    assert!(!explanation(2, asks).contains("its `cas` had failed"));
+    assert!(!blames_cas(2, asks));
 }
 
 #[test]

@@ -95,7 +95,8 @@ pub(super) fn never_answered(calls: &[Call<'_>], run: &Run) -> Option<Cause> {
             "no node replied to any `{request}`, not even {} {time}, when no fault was active",
             first.dest
         );
-        Cause::new(CauseKind::NeverAnswered(request), text)
+        Cause::new(CauseKind::NeverAnswered, text)
+            .about(&request)
             .advising("check that every path of that handler replies")
     })
 }
