@@ -475,7 +475,9 @@ fn summary(hunt: &HuntSummary, trial: &Trial) -> String {
     let doubt = hunt.doubt.iter().filter(|_| hunt.verdict() == Verdict::Unproven);
     lines.extend(doubt.map(|(seed, doubt)| format!("  unproven: with --seed {seed}, {doubt}")));
     let faults: Vec<_> = tally.faults.iter().map(|(fault, runs)| format!("{fault} in {runs}")).collect();
-    if !faults.is_empty() {
+    // How far the search went matters only if it has found nothing.
+    let has_findings = !hunt.findings.is_empty();
+    if !faults.is_empty() && !has_findings {
         lines.push(format!("  runs per fault: {}", faults.join(", ")));
     }
     // Suggest only useful faults. Except for servers, `kill` already covers `kill-process`, and few programs
@@ -491,22 +493,22 @@ fn summary(hunt: &HuntSummary, trial: &Trial) -> String {
     let untried =
         untried.filter(|fault| *fault == Fault::OneWay || !tally.faults.contains_key(fault.as_str()));
     let untried: Vec<_> = untried.map(Fault::as_str).collect();
-    if !untried.is_empty() {
+    if !untried.is_empty() && !has_findings {
         lines.push(format!("  faults not tried: {}; add them with --nemesis", untried.join(", ")));
     }
     if hunt.verdict() <= Verdict::Unproven && runs > 0 {
         lines.push(limits::describe(&hunt.reach));
     }
     let unreached: Vec<_> = hunt.unreached.iter().map(|faults| faults.join(" with ")).collect();
-    if !unreached.is_empty() {
+    if !unreached.is_empty() && !has_findings {
         lines
             .push(format!("  fault combinations never reached on different nodes: {}", unreached.join(", ")));
     }
     let (features, last, all) = (tally.features.len(), tally.last_new, tally.runs);
-    lines.push(format!(
-        "  coverage: {} of message exchanges and outcomes; the last new one appeared in run {last} of {all}",
+    lines.extend((!has_findings).then(|| format!(
+ "  coverage: {} of message exchanges and outcomes; the last new one appeared in run {last} of {all}",
         counted(features, "kind")
-    ));
+)));
     if tally.undecided > 0 {
         let example = tally.example_undecided.as_ref().filter(|_| hunt.inconclusive.is_none());
         let example =

@@ -68,7 +68,7 @@ fn late_replies_a_repeated_error_and_a_loss_after_the_load_are_named() {
         {
             let text = run(place, &format!("{test} --set add=complain --set text={line}"));
             assert_eq!(text.contains("the nodes logged this error"), is_error, "{text}");
-            assert!(text.contains("help: send each new value"), "{text}");
+            assert_eq!(text.contains("help: send each new value"), !is_error, "{text}");
         }
         let entries = r#"{"at": 0.05, "node": "n1", "f": "add", "value": 3}, {"message": "n1 -> n2", "nth": 1, "lost": true}"#;
         scenario(place, "-w g-set --nodes n1,n2 --time-limit 0.1 --set add=later", entries);
@@ -197,7 +197,10 @@ fn argparse_works_and_an_error_at_the_start_gets_no_advice_about_the_state() {
         let (text, _) = text.split_once("> help").unwrap();
         assert!(text.contains(r#""size":7,"name":"plugin""#) && text.contains("plugin.py:9"), "{text}");
         assert!(
-            text.contains("Correct ") && !text.contains("`reset`") && text.lines().count() < 15,
+            text.contains("Correct ")
+                && !text.contains("`reset`")
+                && !text.contains("trapped")
+                && text.lines().count() < 15,
             "{text}"
         );
     });

@@ -43,9 +43,9 @@ fn there_is_no_network() {
 }
 
 #[test]
-fn there_is_no_environment_and_there_are_no_arguments() {
+fn there_is_no_environment_and_one_argument() {
     assert_eq!(attempt("read the environment").0, "[]");
-    assert_eq!(attempt("read the arguments").0, "[]");
+    assert_eq!(attempt("read the arguments").0, r#"["plugin"]"#);
 }
 
 #[test]
@@ -101,7 +101,9 @@ fn printing_without_end_fills_neither_memory_nor_disk() {
     assert!(reason.starts_with("one event took longer than 2s"), "{reason}");
     assert!(ending.stderr.len() < 8 << 20, "{} bytes", ending.stderr.len());
     assert!(
-        ending.stderr.contains("n1 WARN host: the plugin logged too much in one event; the rest is dropped")
+        ending
+            .stderr
+            .contains("n1 WARN host: the plugin logged too much in one event, more than the limit of 1 MiB")
     );
 }
 

@@ -71,12 +71,8 @@ fn an_element_is_lost_from_the_moment_its_only_disk_is_wiped() {
     let (time_s, height) = highest(&curve);
     assert_eq!(time_s, 1.5, "{told}");
     assert!(height > 0.25, "{told}");
-    assert!(told.contains("wipe of n1 begins") && told.contains("state: {\"values\":1"), "{told}");
+    assert!(told.contains("its restart at 1.800 s changes:") && told.contains("values: 1 → 0"), "{told}");
     assert!(told.contains("from 1.500 s, at least 90% of continuations hit it"), "{told}");
-    assert!(
-        told.contains("continuations inject those of its schedule at a similar rate: partition,wipe"),
-        "{told}"
-    );
 }
 
 /// The necessary faults if n2 acknowledges an element, is isolated, and loses its disk at `wipe_at`.

@@ -115,7 +115,8 @@ impl Replay {
         let Replay { spec, test, outcome } = self;
         let finding = outcome.results.violations.iter().find(|finding| finding.problem() == *problem);
         let mut text = match finding {
-            Some(finding) => findings::violation("", finding, Some(&outcome.run.history)),
+            // The timeline has the operations.
+            Some(finding) => findings::violation("", finding, None),
             None => problem.kind.title().to_owned(),
         };
         if problem.kind.is_mere_unavailability() {

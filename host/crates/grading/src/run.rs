@@ -331,5 +331,9 @@ fn evidence(Outcome { run, results, .. }: &Outcome) -> Vec<String> {
         .flat_map(|aborted| &aborted.details)
         .map(|line| findings::line("      ", line));
     let text = text.strip_prefix(&headline).unwrap_or(&text).to_owned() + &details.collect::<String>();
-    (text + &findings::leads(results)).lines().map(str::to_owned).collect()
+    // The report of a crash already quotes the node's log.
+    let logged =
+        log::complaint(&run.logs, results).filter(|_| run.crashes.is_empty() && run.aborted.is_none());
+    let logged = logged.map(|logged| findings::line("  ", &logged)).unwrap_or_default();
+    (text + &findings::leads(results) + &logged).lines().map(str::to_owned).collect()
 }

@@ -27,6 +27,8 @@ pub struct Occasion<'a> {
     pub wanted: Option<f64>,
     /// How long a message takes between servers on average, in milliseconds.
     pub latency_ms: u64,
+    /// A one-line summary of the first error or warning that a node logged, if it may explain the verdict.
+    pub complaint: Option<String>,
     /// The command that replays the run.
     pub replay: &'a str,
 }
@@ -82,10 +84,20 @@ pub fn describe_as(
     results: &Results,
     history: Option<&History>,
 ) -> String {
-    let Occasion { workload, nodes, seconds, wall_seconds, is_real_time, wanted, latency_ms, replay } =
-        occasion;
+    let Occasion {
+        workload,
+        nodes,
+        seconds,
+        wall_seconds,
+        is_real_time,
+        wanted,
+        latency_ms,
+        complaint,
+        replay,
+    } = occasion;
     let mut text = title_and_findings(verdict, (workload, *nodes), results, history);
-    let mut lines = Vec::from_iter(results.suspected_restarts().map(|restart| format!("note: {restart}")));
+    let mut lines = Vec::from_iter(complaint.clone());
+    lines.extend(results.suspected_restarts().map(|restart| format!("note: {restart}")));
     let latency_note = latency_note(*latency_ms).filter(|_| results.valid != Valid::True && *nodes > 1);
     lines.extend(latency_note.map(|latency_note| format!("note: {latency_note}")));
     lines.push(match is_real_time {

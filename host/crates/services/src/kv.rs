@@ -276,7 +276,7 @@ pub(super) mod tests {
     #[test]
     fn a_request_that_cannot_be_read_gets_error_12() {
         let deep = format!(r#"{{"type":"write","key":1,"value":{}1{}}}"#, "[".repeat(500), "]".repeat(500));
-        let reason = "`value`: byte 128: nested too deeply";
+        let reason = "`value`: byte 128: nested too deeply: the limit is 128 levels";
         let expected = format!(r#"{{"type":"error","code":12,"text":"{reason}","in_reply_to":null}}"#);
         assert_eq!(reply_to(&deep), expected);
     }

@@ -171,8 +171,9 @@ pub trait Cluster {
         Condition::default()
     }
 
-    /// Starts a copy of a build beside a running node, and saves its state. `None` if it does not start.
-    fn try_fresh(&mut self, _node: usize, _build: usize) -> Option<Result<(), String>> {
+    /// Starts a copy of a build beside a running node, and returns the warnings about its state, or why it cannot
+    /// save it. `None` if it does not start.
+    fn try_fresh(&mut self, _node: usize, _build: usize) -> Option<Result<Vec<String>, String>> {
         None
     }
 

@@ -8,13 +8,19 @@ use std::borrow::Cow;
 use std::fmt;
 
 use glomers_checker::checker::verdict::plain_seconds;
-
-use glomers_protocol::interface::log_prefix;
+use glomers_protocol::excerpt;
+use glomers_protocol::interface::{LastWords, log_prefix};
 use smol_str::SmolStr;
 
 pub use glomers_protocol::interface::{Level, Origin};
 
+use crate::results::CauseKind::{ErrorInSilence, LoggedError, RuntimeWarning, Uncaught};
+use crate::results::Results;
+
 const NS_PER_MS: i64 = 1_000_000;
+
+/// The most characters that are quoted from a logged error or warning.
+const MAX_QUOTED_CHARS: usize = 200;
 
 /// The log of one node.
 #[derive(Clone, Debug)]
@@ -95,6 +101,34 @@ impl Log {
 /// Whether a node logged an exception.
 pub fn has_exception(logs: &[Log]) -> bool {
     logs.iter().any(|log| exceptions::find(log, "").next().is_some())
+}
+
+/// A one-line summary of the first error that a plugin logged, or else of the first warning, with that node's
+/// count of them. Returns `None` if there is neither, or if a cause already quotes the log.
+pub fn complaint(logs: &[Log], results: &Results) -> Option<String> {
+    if [LoggedError, ErrorInSilence, Uncaught, RuntimeWarning].into_iter().any(|kind| results.has_cause(kind))
+    {
+        return None;
+    }
+    let of = |level: Level| move |line: &&Line| line.level == level && line.origin != Origin::Host;
+    [(Level::Error, "errors"), (Level::Warn, "warnings")].into_iter().find_map(|(level, what)| {
+        let first = logs.iter().flat_map(Log::lines).filter(of(level)).min_by_key(|line| line.time_ns)?;
+        let of_node = logs.iter().flat_map(Log::lines).filter(|line| line.node == first.node);
+        // Lines with the same timestamp are usually one multi-line message.
+        let lines: Vec<&Line> = of_node.filter(of(level)).collect();
+        let moments: Vec<_> = lines.chunk_by(|line, next| line.time_ns == next.time_ns).collect();
+        let mut words = LastWords::default();
+        moments.first()?.iter().for_each(|line| words.add(&line.text));
+        // An error's message may follow its stack trace, whereas a warning's message is its first line.
+        let reason = words.tell().reason.filter(|_| level == Level::Error);
+        let text = reason.unwrap_or_else(|| first.text.clone());
+        let (node, time, text) =
+            (&first.node, plain_seconds(first.time_ns), excerpt(&text, MAX_QUOTED_CHARS));
+        Some(match moments.len() {
+            1 => format!("{node} logged {what} at {time} s: {text}"),
+            times => format!("{node} logged {what} {times} times, first at {time} s: {text}"),
+        })
+    })
 }
 
 /// Formats the log as it is stored in `node-logs/`.

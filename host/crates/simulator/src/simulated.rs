@@ -517,7 +517,7 @@ impl Cluster for SimulatedCluster<'_> {
         }
     }
 
-    fn try_fresh(&mut self, node: usize, build: usize) -> Option<Result<(), String>> {
+    fn try_fresh(&mut self, node: usize, build: usize) -> Option<Result<Vec<String>, String>> {
         shell::try_fresh(self.nodes[node].node.as_mut()?, &self.builds.get(build)?)
     }
 

@@ -212,6 +212,10 @@ fn linker(component: &Component) -> wasmtime::Result<Linker<Loading>> {
                     Ok((bytes,))
                 })?
             }
+            // Python's `argparse` asks whether it may use colours.
+            "wasi:cli/terminal-stdout" => linker
+                .instance(name)?
+                .func_wrap("get-terminal-stdout", |_: Cx<'_>, ()| Ok((None::<Resource<()>>,)))?,
             "wasi:cli/environment" => {
                 let mut environment = linker.instance(name)?;
                 environment

@@ -19,7 +19,7 @@ use glomers_report::recording::Recording;
 use glomers_report::targets::results_json;
 use glomers_report::trace::{self, Shown};
 use glomers_report::{abort, diagnosis, verdict};
-use glomers_simulator::{Progress, Test};
+use glomers_simulator::{Progress, Test, log};
 use glomers_toolchains::from_here;
 use serde_json::json;
 
@@ -48,6 +48,9 @@ pub(in crate::cli) fn store_and_print(
         .map_or_else(String::new, |advice| format!("  {advice}\n"));
     let measured = targets::measure(&criteria.targets, &outcome.results);
     let missed = if verdict == Verdict::Missed { criteria.missed(&outcome.results) } else { Vec::new() };
+    // The report of a crash already quotes the node's log.
+    let quotes_log =
+        (valid != Valid::True || outcome.results.doubt.is_some()) && outcome.run.crashes.is_empty();
     let occasion = verdict::Occasion {
         workload: test.workload.name(),
         nodes: test.options.nodes.len(),
@@ -56,7 +59,7 @@ pub(in crate::cli) fn store_and_print(
         is_real_time: arguments.is_real_time(),
         wanted: test.script.is_none().then(|| test.rate * test.time_limit_ns as f64 / 1e9),
         latency_ms: test.options.latency_ms,
-
+        complaint: quotes_log.then(|| log::complaint(&outcome.run.logs, &outcome.results)).flatten(),
         replay,
     };
     let description = verdict::describe_as(verdict, &occasion, &outcome.results, Some(&outcome.run.history));

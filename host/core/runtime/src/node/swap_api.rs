@@ -202,11 +202,17 @@ pub mod shell {
         node.swap.hindrance
     }
 
-    /// Starts a copy of `plugin` as on a new node, and saves its state. `None` if it does not start.
-    pub fn try_fresh<E: Environment>(node: &mut Node<E>, plugin: &Plugin) -> Option<Result<(), String>> {
+    /// Starts a copy of `plugin` as on a new node, and returns the warnings about its state, or why it cannot
+    /// save it. `None` if it does not start.
+    pub fn try_fresh<E: Environment>(
+        node: &mut Node<E>,
+        plugin: &Plugin,
+    ) -> Option<Result<Vec<String>, String>> {
         node.runner.with_fresh(plugin, |instance| {
             Some(match plugin.can_migrate() {
-                true => instance.snapshot().unwrap_or_else(|trap| Err(trap.reason)).map(drop),
+                true => instance.snapshot().unwrap_or_else(|trap| Err(trap.reason)).map(|_| {
+                    super::variables::warnings(&instance.variables().ok().flatten().unwrap_or_default())
+                }),
                 false => Err("it does not export `migrate`".to_owned()),
             })
         })

@@ -40,6 +40,7 @@ impl Reporter {
         for (node, fields) in resets {
             self.resets.entry(fields).or_default().push(node);
         }
+        logs.sort_by_key(|line| line.time_ns);
         let events = logs.chunk_by(|line, next| (&line.node, line.time_ns) == (&next.node, next.time_ns));
         logs = events.flat_map(|lines| self.stacks.shorten(lines)).collect();
         if let Some(seen) = &mut self.checked_warnings {

@@ -108,7 +108,8 @@ impl Session<'_, '_> {
             Hindrance::Wait => format!("{names} cannot swap yet: {reason}"),
             _ => format!("{names} refused the swap, so the old plugin keeps running{scope}: {reason}"),
         });
-        let starts = self.live.try_fresh(node, self.rollout.number).is_some() || !self.live.is_running(node);
+        let trial = self.live.try_fresh(node, self.rollout.number);
+        let starts = trial.is_some() || !self.live.is_running(node);
         let fresh = match self.rollout.build == self.sources.latest {
             true => "`fresh`",
             false => "`swap` with this plugin and no node, and then `fresh`",
@@ -116,6 +117,8 @@ impl Session<'_, '_> {
         self.console.inform(&match hindrance {
             _ if !starts => "This build does not start on an empty node either. Correct it, and save the file.".to_owned(),
             Hindrance::Start if !self.rollout.is_reset => format!("Correct that error, and save the file. If the old state caused it, type {fresh}."),
+            // No conversion helps if the new state has a value that cannot be kept.
+            Hindrance::State if !self.rollout.is_reset && trial != Some(Ok(Vec::new())) => "To discard the fields that do not fit, type `reset`.".to_owned(),
             Hindrance::State if !self.rollout.is_reset => format!(
                 "To keep the data, increase the state's version and {}. To discard the fields that do not fit, type `reset`.",
                 way_to_convert(&self.rollout.build)
@@ -127,11 +130,15 @@ impl Session<'_, '_> {
     /// Says if the nodes' state cannot be saved, so that every swap will be refused.
     pub fn check_state(&mut self) {
         let may_refuse = self.plan.spec.setup().otherwise == Otherwise::Refuse;
-        if let Some(Err(reason)) = may_refuse.then(|| self.live.try_fresh(0, self.rollout.number)).flatten() {
-            self.console.inform(&format!(
+        match may_refuse.then(|| self.live.try_fresh(0, self.rollout.number)).flatten() {
+            Some(Err(reason)) => self.console.inform(&format!(
                 "this plugin cannot save its state, so type `fresh` after each edit: {}",
                 excerpt(&reason, MAX_REASON)
-            ));
+            )),
+            Some(Ok(warnings)) => {
+                warnings.iter().for_each(|it| self.console.inform(&format!("warning: {it}")))
+            }
+            None => {}
         }
     }
 

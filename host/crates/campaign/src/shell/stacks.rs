@@ -46,6 +46,11 @@ impl Stacks {
                 shown.extend(texts.into_iter().map(|text| Line { text, ..own[exception.line].clone() }));
             }
         }
+        for line in host.iter_mut().filter(|line| line.level == Level::Error && !frames.is_empty()) {
+            if !self.is_new(&[&line.text]) {
+                line.text = "the same crash".to_owned();
+            }
+        }
         let is_new = self.is_new(&Vec::from_iter(frames.iter().map(|line| &line.text)));
         shown.into_iter().chain(host).chain(frames.into_iter().take(MAX_FRAMES).filter(|_| is_new)).collect()
     }

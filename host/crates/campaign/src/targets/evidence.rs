@@ -30,14 +30,14 @@ pub(super) fn lines(missed: &[Target], test: &Test, Outcome { run, results, .. }
     let checked = results.workload.result.get();
     let traffic = Traffic::of(&run.journal, test.workload.name(), &test.options.nodes, checked);
     let misses = |figure| missed.iter().any(|target| target.figure == figure);
-    let mut lines = late_replies(run).map(|cause| cause.lines).unwrap_or_default();
-    if misses(Figure::MsgsPerOp) {
-        lines.extend(counts(&traffic, run.history.requests().count()));
-    }
+    let mut lines = counts(&traffic, run.history.requests().count());
     let unadjusted = results.net.servers.msgs_per_op;
     if misses(Figure::MsgsPerOp) && unadjusted.is_some_and(|raw| Figure::MsgsPerOp.of(results) > raw) {
         lines.push("msgs-per-op is higher than that because failed operations do not count".to_owned());
     }
+    let trace = traffic.trace.as_ref().filter(|trace| trace.delivered > 0);
+    lines.extend(trace.map(redundancy));
+    let about_messages = lines.len();
     for target in missed {
         lines.extend(match target.figure {
             Figure::LatencyMaxMs(f) => slowest_operation(run, Some(f)),
@@ -48,9 +48,8 @@ pub(super) fn lines(missed: &[Target], test: &Test, Outcome { run, results, .. }
     if let Some(reason) = traffic.untraced.filter(|_| traffic.sent > 0) {
         lines.push(format!("values cannot be traced: {reason}"));
     }
-    let Some(trace) = traffic.trace.filter(|trace| trace.delivered > 0) else { return lines };
-    lines.extend(misses(Figure::MsgsPerOp).then(|| redundancy(&trace)));
-    let spread = |role| trace.spreads.iter().find(|spread| spread.role == role);
+
+    let spread = |role| trace?.spreads.iter().find(|spread| spread.role == role);
     if let Some(median) = spread(Role::Median).filter(|_| misses(Figure::StableMedianMs)) {
         lines.push(summary("a typical value", median));
     }
@@ -63,7 +62,9 @@ pub(super) fn lines(missed: &[Target], test: &Test, Outcome { run, results, .. }
         let room = MAX_LINES.saturating_sub(lines.len() + usize::from(late_read.is_some()));
         lines.extend(hops(slowest, room.max(MIN_HOP_LINES)).into_iter().chain(late_read));
     }
-    lines
+    // The first line is shown as the cause.
+    lines.rotate_left(if misses(Figure::MsgsPerOp) { 0 } else { about_messages });
+    [late_replies(run).map(|cause| cause.lines).unwrap_or_default(), lines].concat()
 }
 
 /// Describes the number of messages between servers, in total and by type.

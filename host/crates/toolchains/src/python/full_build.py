@@ -12,6 +12,7 @@ def _note(event: str, arguments: tuple[object, ...]) -> None:
         _opened.add(os.path.abspath(os.fsdecode(arguments[0])))
 
 
+sys.argv[:] = ["plugin"]
 sys.addaudithook(_note)
 from glomers.component import *
 

@@ -118,10 +118,7 @@ fn a_successor_that_does_not_accept_the_state_leaves_the_old_guest_running() {
             r#""state":"trap""#,
             "the new plugin crashed while taking over: panicked at host/tests/plugins/puppet/src/migration.rs:53:23: as told",
         ),
-        (
-            r#""refuse":"too large""#,
-            "the running plugin cannot save its state: too large; a node with --swap-fresh would swap anyway, but that discards the state",
-        ),
+        (r#""refuse":"too large""#, "the running plugin cannot save its state: too large"),
     ] {
         node.keep(kept);
         node.swap(puppet(), Otherwise::Refuse);
@@ -134,9 +131,7 @@ fn a_state_that_cannot_be_handed_over_is_given_up_only_when_that_is_allowed() {
     let mut node = Driven::puppet();
     node.tell("c1", Some(9), "");
     node.swap(&old_guest(), Otherwise::Refuse);
-    node.expect_not_swapped(
-        "the new plugin does not export `migrate`; a node with --swap-fresh would swap anyway, but that discards the state",
-    );
+    node.expect_not_swapped("the new plugin does not export `migrate`");
     node.swap(&old_guest(), Otherwise::StartCold);
     node.expect_sent(
         "c1",

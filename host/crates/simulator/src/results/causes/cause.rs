@@ -45,6 +45,7 @@ cause_kinds! {
     Uncaught "correct the code at the first line of that stack, or catch the error there",
     Dropped "send each value again until its receiver acknowledges it",
     RuntimeWarning "correct the mistake that this warning names",
+    ErrorInSilence "correct the logged error if it keeps the nodes from sending; otherwise make them share each update",
     EmptyReadsInSilence "store each value, send it to the other nodes, and return all stored values in `read`",
     EmptyReads "store each value, and return all stored values in `read`",
     MissingKey "treat error 20 as an empty value, and create the key with `create_if_not_exists`",

@@ -130,6 +130,10 @@ pub(super) fn explain(mut results: Results, nodes: &[String], run: &Run) -> Resu
         logged::repeated_error(nodes, run).into_iter().for_each(|found| results.add_found(found));
     }
     results.causes.extend(results.evident_cause(run));
+    if [CauseKind::Silence, CauseKind::UnsentValues].into_iter().any(|kind| results.has_cause(kind)) {
+        let errors = results.causes.iter_mut().filter(|cause| cause.kind == CauseKind::LoggedError);
+        errors.for_each(|cause| cause.kind = CauseKind::ErrorInSilence);
+    }
     results.causes.sort_by_key(|cause| cause.kind);
     results
 }

@@ -53,7 +53,8 @@ pub(super) fn cycle(calls: &[Call<'_>], run: &Run) -> Option<Cause> {
     let waiting = Vec::from_iter(waiting.take(MAX_WAITING));
     // A receiver that makes calls of its own is at work on the request, and not blocked.
     let is_blocked = |call: &Call<'_>, since_ns: u64| {
-        let later = calls[calls.partition_point(|it| it.sent_ns < since_ns)..].iter();
+        let later =
+            calls[calls.partition_point(|it| Some(it.message) < call.delivery.map(|it| it.next))..].iter();
         later.take_while(|it| it.sent_ns < since_ns + MIN_WAIT_NS).all(|it| it.src != call.dest)
     };
     let cycle_from = |&(first, mut span): &(_, (u64, u64))| {

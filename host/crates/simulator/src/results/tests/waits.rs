@@ -2,6 +2,10 @@
 
 use super::*;
 
+fn answer(node: &mut Node, request: &Message) {
+    node.reply_with(request, if request.kind() == "read" { json!({"value": []}) } else { json!({}) });
+}
+
 /// A set that asks the next node before it acknowledges an addition, gives up after a second, and stores nothing.
 /// If it `LOCKS`, it handles no message meanwhile.
 fn asks<const LOCKS: bool>(node: &mut Node, message: &Message) {
@@ -9,7 +13,7 @@ fn asks<const LOCKS: bool>(node: &mut Node, message: &Message) {
         "ask_ok" => {}
         "tick" => {
             for open in std::mem::take(&mut node.open) {
-                node.reply_with(&open, json!({"value": []}));
+                answer(node, &open);
             }
         }
         _ if LOCKS && !node.open.is_empty() => node.open.push(message.clone()),
@@ -18,7 +22,7 @@ fn asks<const LOCKS: bool>(node: &mut Node, message: &Message) {
             node.ask_next();
             node.tick_in(SECOND_NS);
         }
-        _ => node.reply_with(message, json!({"value": []})),
+        _ => answer(node, message),
     }
 }
 

@@ -205,8 +205,9 @@ impl Live<'_> {
         self.run.nodes.cluster.condition(node)
     }
 
-    /// Starts a copy of a build beside a running node, and saves its state. `None` if it does not start.
-    pub fn try_fresh(&mut self, node: usize, build: usize) -> Option<Result<(), String>> {
+    /// Starts a copy of a build beside a running node, and returns the warnings about its state, or why it cannot
+    /// save it. `None` if it does not start.
+    pub fn try_fresh(&mut self, node: usize, build: usize) -> Option<Result<Vec<String>, String>> {
         self.run.nodes.cluster.try_fresh(node, build)
     }
 

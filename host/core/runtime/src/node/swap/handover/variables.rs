@@ -54,7 +54,8 @@ pub fn final_warnings<E: Environment>(runner: &mut Runner<E>) -> Vec<String> {
 }
 
 /// The warnings in a result of `variables.report`.
-fn warnings(report: &str) -> Vec<String> {
+
+pub fn warnings(report: &str) -> Vec<String> {
     #[derive(Deserialize)]
     struct Entry {
         warning: Option<String>,
