@@ -436,7 +436,7 @@ fn a_cause_and_its_remedy_fit_the_mistake() {
             ("4", Some(&counter(&to_all("2 * delta"))), ["too high", "help: apply each addition once"]),
             ("2", Some(clock), ["Duplicate ID", "a counter"]),
             ("6c", Some(txn), ["(G1", "transaction in one step"]),
-            ("3b", Some(set), ["has a Set", "help: correct the mistake"]),
+            ("3b", Some(set), ["has a Set", "help: correct the code"]),
             ("5a", None, ["cause: n0 returned this offset for two", "help: give each message"]),
         ] {
             let mut project = Project::new(challenge, "js");
@@ -530,7 +530,7 @@ fn a_shell_takes_a_named_challenge() {
         let pins = "[challenges]\n2 = { plugin = 'mine' }\n3a = { plugin = 'mine' }";
         fs::write(project.place.path().join("host.toml"), pins).unwrap();
         let shell = |words: &str| format!("printf 'load 20\\nwait 1s' | host shell --seed 1 {words}");
-        project.run(&shell("3c"), 0).assert_shows(&["testing challenge 3c", "broadcast on 3 nodes"]);
+        project.run(&shell("3c"), 0).assert_shows(&["testing challenge 3c", "broadcast on 5 nodes"]);
         project.run("cd ..", 0);
         project.run(&shell("3a"), 0).assert_shows(&["testing challenge 3a", "broadcast on 1 node"]);
         project.run(&shell("2 --plugin ./mine"), 1).assert_shows(&["Duplicate ID"]);

@@ -113,7 +113,7 @@ fn promises_timers_errors_and_numbers_are_as_the_sdk_says() {
             ("bytes", "what disk.writeBytes writes must be a Uint8Array, not \"text\""),
             ("key", "a disk key must be a string, not undefined"),
             ("options", "the options of a call must be an object, not 100"),
-            ("cas", "the options of a call must be an object, not 100"),
+            ("cas", "the options of cas must be an object, not 100"),
             ("range", "the options of a scan must be an object, not \"b\""),
             ("sleep", "the time to sleep must be a number of milliseconds, not undefined"),
             ("assertion", "the name of an assertion must be a string, not true"),

@@ -149,8 +149,13 @@ fn the_shell_shows_a_mistake_once_and_offers_a_way_on() {
         version("new", "'a'", "it.toUpperCase()");
 
         let text = shell(place, "--plugin old.wasm", "call n1 count; call n2 count; call n3 peek");
-        assert!(text.contains("n1 ERROR plugin:     at "), "{text}");
-        assert!(!text.contains("n2 ERROR") && text.contains("there is no option `default`"), "{text}");
+        assert!(text.matches("host:     at <anonymous> (plugin.js:6)").count() == 1, "{text}");
+        assert!(
+            text.contains("n2 ERROR host: the same crash")
+                && !text.contains("ERROR plugin")
+                && text.contains("there is no option `default`"),
+            "{text}"
+        );
         assert!(!text.contains("cannot save"), "{text}");
 
         let text = shell(
@@ -185,7 +190,8 @@ fn argparse_works_and_an_error_at_the_start_gets_no_advice_about_the_state() {
         let place = directory.path();
         for (name, start) in [("old", "pass"), ("new", "missing()")] {
             let source = format!(
-                "import argparse\nfrom glomers import node\nstate = node.state({{}})\n\
+                "import argparse\nfrom dataclasses import dataclass\nfrom glomers import node\n\
+                @dataclass\nclass State:\n    count: int = 0\nstate = node.state(State())\n\
                 parser = argparse.ArgumentParser()\nparser.add_argument('--size', default=7)\noptions = parser.parse_args()\n\
                 @node.on_start\ndef start():\n    {start}\n\
                 @node.handler('get')\nasync def get(request):\n    return {{'type': 'get_ok', 'size': options.size, 'name': parser.prog}}\n"
@@ -195,7 +201,7 @@ fn argparse_works_and_an_error_at_the_start_gets_no_advice_about_the_state() {
         }
         let text = shell(place, "--plugin old.wasm", "call n1 get; swap new.wasm; wait 1s; help");
         let (text, _) = text.split_once("> help").unwrap();
-        assert!(text.contains(r#""size":7,"name":"plugin""#) && text.contains("plugin.py:9"), "{text}");
+        assert!(text.contains(r#""size":7,"name":"plugin""#) && text.contains("plugin.py:13"), "{text}");
         assert!(
             text.contains("Correct ")
                 && !text.contains("`reset`")

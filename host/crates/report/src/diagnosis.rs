@@ -1,7 +1,7 @@
 //! The short form of a failure: what is wrong, why, and what to do.
 
 use glomers_checker::history::History;
-use glomers_simulator::results::{Cause, Results};
+use glomers_simulator::results::{Cause, CauseKind, Results};
 
 use super::findings::{line, operations};
 
@@ -21,8 +21,13 @@ pub fn brief(results: &Results, history: &History) -> String {
 }
 
 fn causes(results: &Results) -> String {
-    let lines = results.causes.iter().flat_map(|cause| &cause.lines).enumerate();
-    lines.map(|(at, text)| line(if at == 0 { "  cause: " } else { "    " }, text)).collect()
+    let lines = results.causes.iter().flat_map(|cause| {
+        // A chain of calls ends with its cycle, which a small screen must not drop.
+        let (chain, cycle) =
+            cause.lines.split_at(cause.lines.len() - usize::from(cause.kind == CauseKind::Cycle));
+        cycle.iter().chain(chain)
+    });
+    lines.enumerate().map(|(at, text)| line(if at == 0 { "  cause: " } else { "    " }, text)).collect()
 }
 
 /// The line with a remedy for a run that has failed. It is empty if none is known.

@@ -14,7 +14,7 @@ use smol_str::SmolStr;
 
 pub use glomers_protocol::interface::{Level, Origin};
 
-use crate::results::CauseKind::{ErrorInSilence, LoggedError, RuntimeWarning, Uncaught};
+use crate::results::CauseKind::{ErrorInSilence, LoggedError, RuntimeWarning, Uncaught, Unhandled};
 use crate::results::Results;
 
 const NS_PER_MS: i64 = 1_000_000;
@@ -106,7 +106,9 @@ pub fn has_exception(logs: &[Log]) -> bool {
 /// A one-line summary of the first error that a plugin logged, or else of the first warning, with that node's
 /// count of them. Returns `None` if there is neither, or if a cause already quotes the log.
 pub fn complaint(logs: &[Log], results: &Results) -> Option<String> {
-    if [LoggedError, ErrorInSilence, Uncaught, RuntimeWarning].into_iter().any(|kind| results.has_cause(kind))
+    if [Unhandled, LoggedError, ErrorInSilence, Uncaught, RuntimeWarning]
+        .into_iter()
+        .any(|kind| results.has_cause(kind))
     {
         return None;
     }

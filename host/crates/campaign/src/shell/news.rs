@@ -40,6 +40,13 @@ impl Reporter {
         for (node, fields) in resets {
             self.resets.entry(fields).or_default().push(node);
         }
+        // The host's line about a death has no frames, unlike that about a rollback.
+        for crash in &deaths {
+            let last = logs.iter().rfind(|line| line.node == crash.node).cloned();
+            let frame =
+                |frame| Some(Line { text: format!("    {frame}"), origin: Origin::Host, ..last.clone()? });
+            logs.extend(crash.death.details.iter().filter_map(frame));
+        }
         logs.sort_by_key(|line| line.time_ns);
         let events = logs.chunk_by(|line, next| (&line.node, line.time_ns) == (&next.node, next.time_ns));
         logs = events.flat_map(|lines| self.stacks.shorten(lines)).collect();
@@ -58,10 +65,6 @@ impl Reporter {
         console.print(&Vec::from_iter(lines));
         failures.iter().flatten().for_each(|line| console.inform(line));
         for crash in deaths {
-            if self.stacks.is_new(&crash.death.details) {
-                console
-                    .print(&Vec::from_iter(crash.death.details.iter().map(|frame| format!("    {frame}"))));
-            }
             console.inform(&format!("{} has crashed; a save, `swap` or `fresh` starts it again", crash.node));
         }
         for breach in breaches.iter().filter(|breach| breach.undecided.is_none()) {

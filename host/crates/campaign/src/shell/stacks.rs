@@ -17,8 +17,8 @@ const FRAME: &str = "    at ";
 pub(super) struct Stacks(BTreeSet<String>);
 
 impl Stacks {
-    pub fn is_new(&mut self, lines: &[impl AsRef<str>]) -> bool {
-        self.0.insert(without_numbers(lines.first().map_or("", AsRef::as_ref).trim()))
+    fn is_new(&mut self, text: &str) -> bool {
+        self.0.insert(text.to_owned())
     }
 
     /// The lines to show of those that one node has logged at one time.
@@ -32,26 +32,25 @@ impl Stacks {
         }
         // An SDK introduces an exception with an error line.
         let start = found.first().map_or(own.len(), |first| first.line);
-        let start = start
-            - usize::from(
-                own[..start].last().is_some_and(|it| it.level == Level::Error && !found.is_empty()),
-            );
+        let has_preface = !found.is_empty() && own[..start].last().is_some_and(|it| it.level == Level::Error);
+        let start = start - usize::from(has_preface);
         let is_kept = |(at, line): &(usize, &Line)| *at < start || line.level < Level::Warn;
         let mut shown = Vec::from_iter(own.iter().enumerate().filter(is_kept).map(|(_, line)| line.clone()));
         for exception in &found {
             let places = exception.frames.iter().take(MAX_FRAMES).map(|frame| format!("{FRAME}{frame}"));
             let texts = Vec::from_iter([exception.reason.clone()].into_iter().chain(places));
             // The host's own report of a crash says the same.
-            if self.is_new(&[texts.concat()]) && frames.is_empty() {
+            if self.is_new(&(without_numbers(&exception.reason) + &texts[1..].concat())) && frames.is_empty()
+            {
                 shown.extend(texts.into_iter().map(|text| Line { text, ..own[exception.line].clone() }));
             }
         }
         for line in host.iter_mut().filter(|line| line.level == Level::Error && !frames.is_empty()) {
-            if !self.is_new(&[&line.text]) {
+            if !self.is_new(&without_numbers(&line.text)) {
                 line.text = "the same crash".to_owned();
             }
         }
-        let is_new = self.is_new(&Vec::from_iter(frames.iter().map(|line| &line.text)));
+        let is_new = frames.first().is_some_and(|frame| self.is_new(&frame.text));
         shown.into_iter().chain(host).chain(frames.into_iter().take(MAX_FRAMES).filter(|_| is_new)).collect()
     }
 }

@@ -141,6 +141,7 @@ impl<C: Cluster> Cluster for WithSourcePaths<'_, C> {
         disk(node: usize) -> Option<&mut SimulatedDisk>;
         inspect(node: usize, now_ns: u64) -> Option<String>;
         state_warnings(node: usize) -> Vec<String>;
+        try_fresh(node: usize, build: usize) -> Option<Result<Vec<String>, String>>;
         broker() -> Option<&mut dyn Broker>;
         machines() -> Option<&mut dyn Machines>;
         dropped_reply(node: usize) -> Option<DroppedReply>;

@@ -88,7 +88,7 @@ pub(super) fn explain(mut results: Results, nodes: &[String], run: &Run) -> Resu
     let ignored_call = (hang.is_none() && reported[0].is_none() && could_always_reply(run))
         .then(|| unanswered::first_call(&calls, run))
         .flatten();
-    let warning = logged::first_runtime_warning(nodes, run);
+    let warning = logged::first_runtime_warning(nodes, run).filter(|_| run.crashes.is_empty());
     for found in reported.into_iter().chain([warning, failing_call, ignored_call]).flatten() {
         results.add_found(found);
     }
@@ -119,14 +119,21 @@ pub(super) fn explain(mut results: Results, nodes: &[String], run: &Run) -> Resu
     }
     let is_slowed =
         |kind: Anomaly| may_be_late(kind) || kind.is_mere_unavailability() || kind == Anomaly::NoProgress;
-    if anomaly.is_none_or(is_slowed) && could_always_reply(run) && !results.has_cause(CauseKind::Cycle) {
+    let is_explained = results.has_cause(CauseKind::Cycle) || results.has_cause(CauseKind::Dropped);
+    if anomaly.is_none_or(is_slowed) && could_always_reply(run) && !is_explained {
         let found = timeouts::cycle(&calls, run).or_else(|| timeouts::late_among(&calls, run));
         found.into_iter().for_each(|cause| results.add_found(Found::of(cause, Vec::new())));
     }
-    if results.warnings.iter().all(|warning| warning.kind != Anomaly::Mute)
-        && !has_reports
-        && run.crashes.is_empty()
-    {
+    // Correct programs log errors too, so one is quoted only if nothing explains why data did not move.
+    let is_effect = |cause: &Cause| {
+        use CauseKind::*;
+        matches!(
+            cause.kind,
+            EmptyReadsInSilence | UnsentValues | Silence | NotForwarded | Deficit | Divergence | Observation
+        )
+    };
+    let has_hang = results.warnings.iter().any(|warning| warning.kind == Anomaly::Mute);
+    if results.causes.iter().all(is_effect) && !has_hang && run.crashes.is_empty() {
         logged::repeated_error(nodes, run).into_iter().for_each(|found| results.add_found(found));
     }
     results.causes.extend(results.evident_cause(run));

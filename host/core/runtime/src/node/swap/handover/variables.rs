@@ -54,7 +54,6 @@ pub fn final_warnings<E: Environment>(runner: &mut Runner<E>) -> Vec<String> {
 }
 
 /// The warnings in a result of `variables.report`.
-
 pub fn warnings(report: &str) -> Vec<String> {
     #[derive(Deserialize)]
     struct Entry {
