@@ -68,9 +68,10 @@ fn nodes_have_different_process_ids() {
 fn a_hunt_finds_a_lost_update_and_every_command_replays_it() {
     with_go(|session, go| {
         let hunt = "hunt -w g-counter --node-count 1 --time-limit 3 --runs 40 --for 10m --program {} --";
-        session.expect(0, &format!("{hunt} counter"), go);
+        let text = session.expect(0, &format!("{hunt} counter"), go);
+        assert!(text.contains("--seed N -- counter"), "{text}");
         let text = session.expect(1, &format!("{hunt} lost-update"), go);
-        assert!(text.contains("--seed N -- lost-update"), "{text}");
+        assert!(text.contains("replay: ") && !text.contains("--seed N"), "{text}");
         let schedule = session.latest("schedule.json");
         assert!(schedule.matches("\"f\":\"add\"").count() <= 6, "{schedule}");
         session.write("bug.json", &schedule);
