@@ -506,9 +506,9 @@ fn summary(hunt: &HuntSummary, trial: &Trial) -> String {
     }
     let (features, last, all) = (tally.features.len(), tally.last_new, tally.runs);
     lines.extend((!has_findings).then(|| format!(
- "  coverage: {} of message exchanges and outcomes; the last new one appeared in run {last} of {all}",
+        "  coverage: {} of message exchanges and outcomes; the last new one appeared in run {last} of {all}",
         counted(features, "kind")
-)));
+    )));
     if tally.undecided > 0 {
         let example = tally.example_undecided.as_ref().filter(|_| hunt.inconclusive.is_none());
         let example =
