@@ -71,6 +71,7 @@ pub struct Condition {
     /// Whether that version has crashed, and the node could not roll back.
     pub is_degraded: bool,
     /// What has kept the last requested version from running.
+    #[cfg(feature = "wasm")]
     pub hindrance: glomers_runtime::node::shell::Hindrance,
 }
 
