@@ -72,10 +72,10 @@ impl Reader {
         Reader { terminal: terminal_in(dir), dir: dir.to_owned(), stop_key: None, read_lines: 0 }
     }
 
-    /// Follows a page. Returns the number of lines of `text` blocks that it followed.
+    /// Follows the text of a page. Returns the number of lines of `text` blocks that it followed.
     fn follow(&mut self, page: &str) -> usize {
         let mut followed = 0;
-        for (language, text) in blocks(&read(page)) {
+        for (language, text) in blocks(page) {
             let source = self.dir.join("src/lib.rs");
             match language {
                 "rust" => fs::write(source, text).unwrap(),
@@ -87,7 +87,7 @@ impl Reader {
                     text.lines().for_each(|shown| self.type_or_read(shown));
                     followed += text.lines().count();
                 }
-                _ => panic!("{page} has a `{language}` block, which this test cannot follow"),
+                _ => panic!("this test cannot follow a `{language}` block"),
             }
         }
         followed
@@ -132,6 +132,13 @@ impl Reader {
     }
 }
 
+/// The README without its section for Go, and that section.
+fn readme() -> (String, String) {
+    let page = read("README.md");
+    let section = page.split("\n## ").find(|section| section.starts_with("Solve a challenge in Go")).unwrap();
+    (page.replace(section, ""), section.to_owned())
+}
+
 #[test]
 #[ignore = "suite: guide"]
 fn the_readme_can_be_followed() {
@@ -149,9 +156,46 @@ fn the_readme_can_be_followed() {
         // The README must put `host` on the `PATH` itself.
         reader.terminal.export("PATH", std::env::var_os("PATH").unwrap());
         reader.run("alias maelstrom=host");
-        assert!(reader.follow("README.md") > 0);
+        assert!(reader.follow(&readme().0) > 0);
         let turns = reader.terminal.run("host report store/latest --file turns.jsonl");
         turns.assert_status(0).assert_shows(&["count"]);
+    });
+}
+
+/// Edits that fill in the Go starter of challenge 3b.
+const BROADCAST_EDITS: [(&str, &str); 4] = [
+    ("\"log\"", "\"log\"; \"sync\""),
+    ("// TODO: Add the node's state.", "mu sync.Mutex; values []int //"),
+    (
+        "// TODO: Make sure that later reads",
+        "s.mu.Lock(); s.values = append(s.values, body.Message); s.mu.Unlock()
+        if msg.Src[0] == 'c' { for _, peer := range s.node.Peers() { s.node.Send(peer, msg.Body) } } //",
+    ),
+    ("\"messages\": []int{}", "\"messages\": s.read()"),
+];
+
+const BROADCAST_READ: &str =
+    "func (s *server) read() []int { s.mu.Lock(); defer s.mu.Unlock(); return append([]int{}, s.values...) }";
+
+#[test]
+#[ignore = "suite: go guide"]
+fn the_readme_leads_to_a_solution_in_go() {
+    with_language("go", |_| {
+        let (place, (_, section)) = (tempfile::tempdir().unwrap(), readme());
+        let checkout = place.path().join("checkout");
+        fs::create_dir(&checkout).unwrap();
+        let mut reader = Reader::new(&checkout);
+        let (before, after) = section.split_once("Fill in the TODOs in `main.go`").unwrap();
+        reader.follow(before);
+        reader.terminal.wait_for("INVALID");
+
+        let file = reader.dir.join("main.go");
+        let source = BROADCAST_EDITS.iter().fold(fs::read_to_string(&file).unwrap(), |source, (old, new)| {
+            assert!(source.contains(old), "the starter lacks `{old}`:\n{source}");
+            source.replace(old, new)
+        });
+        fs::write(file, source + BROADCAST_READ).unwrap();
+        assert!(reader.follow(after) > 0);
     });
 }
 
@@ -165,7 +209,7 @@ fn the_first_page_of_the_manual_can_be_followed() {
         // Another test could lock the shared directory until the nodes miss their deadline for `init`.
         reader.terminal.export("CARGO_TARGET_DIR", place.path().join("target"));
         reader.run("alias maelstrom=host");
-        assert!(reader.follow("host/docs/maelstrom.md") > 0);
+        assert!(reader.follow(&read("host/docs/maelstrom.md")) > 0);
     });
 }
 
@@ -183,7 +227,7 @@ fn the_last_screen_of_the_demo_has_the_grades_and_the_swap() {
 fn the_chapter_can_be_followed() {
     let place = tempfile::tempdir().unwrap();
     let mut reader = Reader::new(&new_project(place.path(), "mine", "rust"));
-    assert!(reader.follow("guest-sdk/src/guide/hot_swap.md") > 0);
+    assert!(reader.follow(&read("guest-sdk/src/guide/hot_swap.md")) > 0);
 }
 
 /// A run in which no swap succeeds has an unknown verdict, so the command fails unless the example swaps.
