@@ -1,4 +1,4 @@
-//! Checks every Markdown page of the repository: its links, their anchors, and the flags in its commands.
+//! Checks every Markdown page of the repository: its length, links, anchors and paths, and the flags in its commands.
 //! External links are not followed. `simulator/guide.rs` runs the commands whose output a page quotes.
 
 #[path = "docs/unsafe_code.rs"]
@@ -17,24 +17,46 @@ glomers_test_support::prepare_process!();
 /// Directories of build output and installed packages.
 const GENERATED: [&str; 4] = ["target", "build", "store", "node_modules"];
 
+/// The most words that the manual, one of its pages, and all Markdown may have.
+const MANUAL_WORDS: usize = 26_000;
+const PAGE_WORDS: usize = 2_500;
+const TOTAL_WORDS: usize = 86_000;
+
+/// The starts of paths that lie in the repository, whatever they name.
+const TOP_DIRECTORIES: [&str; 7] = ["host/", "guest-sdk/", "plugins/", "wit/", ".ci/", ".cargo/", ".github/"];
+
+const SOURCE_EXTENSIONS: [&str; 9] = ["rs", "go", "js", "py", "sh", "toml", "txt", "wit", "md"];
+
+/// The starts of paths that exist only in a reader's project.
+const READERS_PATHS: [&str; 5] = ["./", "glomers/", "plugins/.test", "payments/", "sales-workload/"];
+
 #[derive(Default)]
 struct Page {
+    /// As `wc -w` counts them.
+    words: usize,
     anchors: BTreeSet<String>,
     links: Vec<String>,
     /// Inline code and code blocks.
     code: Vec<String>,
+    /// Inline code alone.
+    spans: Vec<String>,
+    /// The text in italics, which marks a term's definition.
+    terms: Vec<String>,
 }
 
 impl Page {
     fn parse(markdown: &str) -> Page {
-        let mut page = Page::default();
+        let mut page = Page { words: markdown.split_whitespace().count(), ..Page::default() };
         // The text since the start of the current heading or code block.
         let mut text = String::new();
+        let mut term_start = 0;
         for event in Parser::new_ext(markdown, Options::ENABLE_TABLES) {
             match event {
                 Event::Start(Tag::Heading { .. } | Tag::CodeBlock(_)) => text.clear(),
                 Event::End(TagEnd::Heading(_)) => page.add_anchor(&text),
                 Event::End(TagEnd::CodeBlock) => page.code.push(text.clone()),
+                Event::Start(Tag::Emphasis) => term_start = text.len(),
+                Event::End(TagEnd::Emphasis) => page.terms.push(text[term_start..].to_lowercase()),
                 Event::Start(Tag::Link { dest_url, .. } | Tag::Image { dest_url, .. }) => {
                     page.links.push(dest_url.to_string());
                 }
@@ -45,6 +67,7 @@ impl Page {
                 Event::Code(code) => {
                     text.push_str(&code);
                     page.code.push(code.to_string());
+                    page.spans.push(code.to_string());
                 }
                 Event::Text(more) => text.push_str(&more),
                 _ => {}
@@ -124,6 +147,36 @@ fn broken_links(pages: &BTreeMap<PathBuf, Page>) -> Vec<String> {
     broken
 }
 
+fn manual() -> PathBuf {
+    root().join("host").join("docs")
+}
+
+/// Whether inline code names a file or a directory of the repository. Capitals mark a placeholder, as in `plugins/NAME`.
+fn is_repository_path(span: &str) -> bool {
+    let is_plain = span.chars().all(|letter| letter.is_ascii_alphanumeric() || "/._-".contains(letter));
+    let has_placeholder = span.split('/').any(|part| part.starts_with("NAME") || part == "DIR");
+    let extension = Path::new(span).extension().and_then(|extension| extension.to_str()).unwrap_or("");
+    let is_source = extension == "rs" || (span.contains('/') && SOURCE_EXTENSIONS.contains(&extension));
+    is_plain
+        && !has_placeholder
+        && extension != "wasm"
+        && !READERS_PATHS.iter().any(|start| span.starts_with(start))
+        && (is_source || TOP_DIRECTORIES.iter().any(|start| span.starts_with(start)))
+}
+
+/// The paths in inline code that do not exist. A page may omit the leading directories of a source file.
+fn missing_paths(pages: &BTreeMap<PathBuf, Page>) -> Vec<String> {
+    let sources = SOURCE_EXTENSIONS.map(|extension| files_below(&root(), extension)).concat();
+    let exists = |span: &str| root().join(span).exists() || sources.iter().any(|file| file.ends_with(span));
+    let mut missing = Vec::new();
+    for (path, page) in pages {
+        for span in page.spans.iter().filter(|span| is_repository_path(span) && !exists(span)) {
+            missing.push(format!("{}: {span}", path.display()));
+        }
+    }
+    missing
+}
+
 /// The words in the help of a command, which include its flags.
 fn help_words(command: &[String]) -> BTreeSet<String> {
     let output = Command::new(host_executable()).args(command).arg("--help").output().unwrap();
@@ -149,9 +202,67 @@ fn missing_files_and_anchors_are_reported() {
 }
 
 #[test]
+fn every_path_in_inline_code_exists() {
+    let mut pages = pages_below(&root());
+    // This page names the files of other projects.
+    pages.retain(|path, _| !path.ends_with("third-party/diagnoses.md"));
+    let missing = missing_paths(&pages);
+    assert!(missing.is_empty(), "missing paths:\n{}", missing.join("\n"));
+}
+
+#[test]
+fn missing_paths_are_reported() {
+    let markdown =
+        "`tests/docs.rs` `host/docs` `.ci/run` `net/http` `plugins/NAME` `old/docs.rs` `host/gone` `gone.rs`";
+    let pages = BTreeMap::from([(PathBuf::from("a.md"), Page::parse(markdown))]);
+    assert_eq!(missing_paths(&pages), ["a.md: old/docs.rs", "a.md: host/gone", "a.md: gone.rs"]);
+}
+
+#[test]
+fn the_pages_stay_within_their_budgets() {
+    let advice = "delete sentences, as CONTRIBUTING.md describes";
+    let words = |pages: &BTreeMap<PathBuf, Page>| pages.values().map(|page| page.words).sum::<usize>();
+    let pages = pages_below(&manual());
+    for (path, page) in &pages {
+        assert!(page.words <= PAGE_WORDS, "{} has {} words; {advice}", path.display(), page.words);
+    }
+    let (in_manual, total) = (words(&pages), words(&pages_below(&root())));
+    assert!(in_manual <= MANUAL_WORDS, "the manual has {in_manual} words; {advice}");
+    assert!(total <= TOTAL_WORDS, "all Markdown has {total} words; {advice}");
+}
+
+#[test]
+fn the_manual_defines_each_term_once() {
+    let mut places = BTreeMap::new();
+    for (path, page) in pages_below(&manual()) {
+        for term in page.terms {
+            if let Some(first) = places.insert(term.clone(), path.clone()) {
+                panic!("*{term}* is defined in {} and in {}", first.display(), path.display());
+            }
+        }
+    }
+    assert!(places.contains_key("finding"), "{places:?}");
+}
+
+#[test]
+fn the_table_of_faults_has_the_faults_of_the_host() {
+    let output = Command::new(host_executable()).args(["test", "--nemesis", "nonsense"]).output().unwrap();
+    let error = String::from_utf8(output.stderr).unwrap();
+    let (_, list) = error.split_once("expected one of: ").expect(&error);
+    let name = |fault: &str| fault.split('=').next().unwrap().to_owned();
+    let known: BTreeSet<_> = list.lines().next().unwrap().split(", ").map(name).collect();
+
+    let page = fs::read_to_string(manual().join("faults.md")).unwrap();
+    let rows = page.lines().take_while(|line| !line.starts_with("## "));
+    let cells = rows.filter(|row| row.starts_with("| `")).filter_map(|row| row.split('|').nth(1));
+    let listed: BTreeSet<_> = cells.flat_map(|cell| cell.split('`').skip(1).step_by(2)).map(name).collect();
+    assert_eq!(listed, known);
+}
+
+#[test]
 fn the_table_of_contents_lists_every_page() {
-    let pages = pages_below(&root().join("host").join("docs"));
-    let contents = &pages[&root().join("host").join("docs").join("README.md")];
+    let pages = pages_below(&manual());
+    let contents = &pages[&manual().join("README.md")];
     for name in pages.keys().map(|path| path.file_name().unwrap().to_string_lossy().into_owned()) {
         assert!(name == "README.md" || contents.links.contains(&name), "host/docs/README.md omits {name}");
     }
