@@ -1,4 +1,4 @@
-//! Long outages, single message faults, unusual clients and different clocks, as the runs of a hunt have them.
+//! The plots, unusual clients and different clocks that the runs of a hunt have.
 
 use std::collections::BTreeSet;
 use std::process::Command;
@@ -87,6 +87,58 @@ fn a_quiet_run_has_exactly_one_fault_and_each_kind_occurs() {
         assert_replays(run);
     }
     assert_eq!(Vec::from_iter(kinds), ["again-ms", "failure", "fault", "latency-ms", "lost"]);
+}
+
+/// The start and the end of each fault of one kind, in seconds.
+fn periods(entries: &[Value], fault: &str) -> Vec<(f64, f64)> {
+    let of_kind = entries.iter().filter(|entry| entry["fault"] == fault);
+    of_kind
+        .map(|entry| (entry["at"].as_f64().unwrap(), entry["until"].as_f64().unwrap_or(f64::MAX)))
+        .collect()
+}
+
+#[test]
+fn a_clock_steps_while_its_node_is_cut_off_from_peers_and_services() {
+    let has_takeovers = |test: &Test| matches!(test.variation.plot, Some(Plot::Takeovers { .. }));
+    let mut steps = 0;
+    for run in runs("g-counter", "g-counter", 3, has_takeovers) {
+        assert_replays(&run);
+        let entries = entries(&run);
+        let is_during = |fault: &str, at: f64| {
+            periods(&entries, fault).iter().any(|(from, until)| (from - 0.001..*until).contains(&at))
+        };
+        for (at, _) in periods(&entries, "skew") {
+            assert!(is_during("service", at), "{entries:?}");
+            steps += usize::from(is_during("partition", at));
+        }
+    }
+    assert!(steps > 0);
+}
+
+#[test]
+fn a_crash_that_leaves_a_hole_is_followed_by_a_write_and_another_crash() {
+    let mut holes = 0;
+    for run in runs("g-set", "g-set", 4, |test| test.variation.plot == Some(Plot::Crashes)) {
+        assert_replays(&run);
+        let entries = entries(&run);
+        let kept = entries.iter().filter_map(|entry| entry["kept"].as_array());
+        holes += kept.filter(|kept| kept.last().is_some_and(|last| *last != kept.len())).count();
+        let [(first, _), (second, _), ..] = periods(&entries, "kill")[..] else { panic!("{entries:?}") };
+        let is_between = |entry: &Value| entry["at"].as_f64().is_some_and(|at| (first..second).contains(&at));
+        assert!(entries.iter().any(|entry| entry["f"] == "add" && is_between(entry)), "{entries:?}");
+    }
+    assert!(holes > 0);
+}
+
+#[test]
+fn a_run_of_high_volume_ends_with_a_restart_only_if_nodes_may_crash() {
+    for (faults, restarts) in [("kill", true), ("partition", false)] {
+        let flags = format!("-w g-set --plugin g-set {SEARCH} --nemesis {faults} --time-limit 0.5");
+        let run = test(&format!("{flags} --seed 999999 --no-report"));
+        assert_replays(&run);
+        let last = periods(&entries(&run), "kill").pop();
+        assert_eq!(last.is_some_and(|(at, _)| at > 0.499), restarts, "{last:?}");
+    }
 }
 
 #[test]

@@ -25,8 +25,8 @@ use crate::trial::swarm::{DEFAULT_STRATEGIES, Parts};
 /// The maximum virtual duration of the trial runs that detect whether nodes use their disk or a service.
 const GLANCE: Duration = Duration::from_secs(5);
 
-/// The event limit of the trial run that detects service calls. It keeps that run short if nodes send very
-/// many messages.
+/// The event limit of the trial runs that detect service calls and a plugin's failover. It keeps them short
+/// if nodes send very many messages.
 const GLANCE_EVENTS: u64 = 20_000;
 
 /// The faults that a hunt injects unless the user passes `--nemesis`.
@@ -91,31 +91,38 @@ pub(crate) fn choose(spec: &mut TestSpec, mut trial: Trial, loader: &dyn Loader)
     if spec.actions.is_empty() {
         (spec.actions, trial.test.variation.actions) = (actions.clone(), actions);
     }
+    // Service faults apply only to plugins, because only plugins run on NATS. A program uses Maelstrom's
+    // services, which never fail.
+    let is_plugin = trial.subject.capabilities().settings;
+    let has_services = match &spec.nemesis {
+        Some(faults) => faults.has(Fault::Service),
+        None => is_plugin && !is_cancelled(&trial) && uses_services(&trial),
+    };
     let measure = |trial: &Trial, fault| {
         loader.during("measuring the failover time", || measure_failover(trial, fault))
     };
-    let failover =
-        (trial.subject.has_sockets() && !is_cancelled(&trial)).then(|| measure(&trial, None)).flatten();
+    let is_measurable = is_plugin && trial.subject.capabilities().node_state;
+    let measured = ((is_measurable || trial.subject.has_sockets()) && !is_cancelled(&trial))
+        .then(|| measure(&trial, has_services.then_some(Fault::Service)));
+    let has_sockets = measured.is_some_and(|failover| failover.has_segments);
+    let failover = measured.filter(|_| is_measurable || has_sockets).map(|failover| failover.time);
     if let Some(time) = failover.filter(|time| *time > spec.failover_time && !spec.is_set("failover-time")) {
         (spec.failover_time, trial.test.variation.failover_ns) = (time, time.as_nanos() as u64);
         let most = time.as_secs() / SLOW_FAILOVER_RATIO;
-        let after_crash = (most > 0).then(|| measure(&trial, Some(Fault::KillProcess))).flatten();
+        let after_crash = (has_sockets && most > 0).then(|| measure(&trial, Some(Fault::KillProcess)).time);
         if let Some(short) = after_crash.filter(|short| !short.is_zero() && short.as_secs() <= most) {
-            let seconds = short.as_secs().max(1);
-            (spec.crash_failover, trial.test.variation.crash_failover_ns) =
-                (Some(seconds as u16), Some(seconds * 1_000_000_000));
+            keep_most_runs_short(spec, &mut trial, short.as_secs().max(1));
             loader.note(&format!(
                 "note: failover takes {time:?} if a node is cut off, but {short:?} if it crashes; look for a call to a peer without a \
                  timeout. Most runs use the shorter time, unless you pass --failover-time"
             ));
+        } else if !has_sockets {
+            // The time may only be the timeout of a call, and most bugs of a plugin need no failover.
+            keep_most_runs_short(spec, &mut trial, 1);
         }
     }
     if spec.nemesis.is_none() {
-        let (has_disk, has_sockets) = (!is_cancelled(&trial) && remembers(&trial), failover.is_some());
-        // Service faults apply only to plugins, because only plugins run on NATS. A program uses Maelstrom's
-        // services, which never fail.
-        let is_plugin = trial.subject.capabilities().settings;
-        let has_services = is_plugin && !is_cancelled(&trial) && uses_services(&trial);
+        let has_disk = !is_cancelled(&trial) && remembers(&trial);
         let groups: [(bool, &[Fault]); 5] = [
             (true, &USUAL),
             (has_disk, &USUAL_WITH_DISK),
@@ -141,20 +148,37 @@ fn is_cancelled(trial: &Trial) -> bool {
     trial.test.given_up.load(Relaxed)
 }
 
-/// Measures how long the cluster takes to recover from the loss of a node, rounded up to 100 ms. Returns
-/// `None` if the nodes sent no TCP segments.
-///
-/// If `crash` is given, that fault stops the node. Otherwise the node is partitioned from the others.
-fn measure_failover(trial: &Trial, crash: Option<Fault>) -> Option<Duration> {
+/// Scales most runs to a failover of `seconds`, and only a few to the measured one.
+fn keep_most_runs_short(spec: &mut TestSpec, trial: &mut Trial, seconds: u64) {
+    (spec.crash_failover, trial.test.variation.crash_failover_ns) =
+        (Some(seconds as u16), Some(seconds * 1_000_000_000));
+}
+
+/// What the loss of a node has shown.
+#[derive(Clone, Copy)]
+struct Failover {
+    /// How long the cluster took to recover, rounded up to 100 ms.
+    time: Duration,
+    /// Whether the nodes sent TCP segments.
+    has_segments: bool,
+}
+
+/// Takes out one node after another. `kill-process` stops the node. Otherwise it is partitioned from the
+/// others, and `service` cuts it off its services too.
+fn measure_failover(trial: &Trial, fault: Option<Fault>) -> Failover {
     let mut test = Test::plain(trial.test.workload.clone(), trial.test.options.clone());
-    test.faults = crash.into_iter().collect();
+    test.faults = fault.into_iter().collect();
     test.given_up = trial.test.given_up.clone();
+    if !trial.subject.has_sockets() {
+        test.max_events = GLANCE_EVENTS;
+    }
     (test.variation.measures_failover, test.liveness.recovery_time_ns) =
         (true, MAX_FAILOVER.as_nanos() as u64);
     let run = trial.subject.run(&test, &mut |_| {}).run;
-    run.journal
-        .has_segments()
-        .then(|| Duration::from_millis(run.measured.failover_ns.div_ceil(100_000_000) * 100))
+    Failover {
+        time: Duration::from_millis(run.measured.failover_ns.div_ceil(100_000_000) * 100),
+        has_segments: run.journal.has_segments(),
+    }
 }
 
 /// Runs a short test to detect whether the nodes write to their disk.

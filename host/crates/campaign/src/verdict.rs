@@ -50,7 +50,7 @@ pub(crate) fn has_unexplained_doubt(test: &Test, results: &Results) -> bool {
     /// If at least this fraction of a run's operations succeeded, faults do not explain the doubt.
     const MIN_AVAILABILITY: f64 = 0.9;
     let is_checked = !results.warnings.iter().any(|warning| warning.says_that_nothing_was_judged());
-    // A run with one main fault instead of rounds sends few requests. A single failover can then make most
+    // A run with a plot instead of rounds sends few requests. A single failover can then make most
     // requests of one kind fail.
     let is_sparse = test.variation.plot.is_some();
     results.doubt.is_some()

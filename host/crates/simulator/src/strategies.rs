@@ -7,6 +7,7 @@ use std::str::FromStr;
 use rand::RngExt;
 
 use super::inspection::budget::StateBudget;
+use super::nemesis::Fault;
 use super::network::LinkMode;
 use super::random::Seed;
 use super::rejection::ProtocolViolations;
@@ -25,7 +26,7 @@ pub enum Strategy {
     /// A round ends when a node sends a rare message, syncs its disk, acknowledges a write or reaches an
     /// assertion.
     Triggers,
-    /// Nodes restart at once, and receive the messages that were in flight.
+    /// Nodes restart at once, and receive the messages that were in flight. Some runs have pairs of crashes.
     Restarts,
     /// Messages, or copies of them, arrive when a round ends.
     Holds,
@@ -37,7 +38,7 @@ pub enum Strategy {
     Requests,
     /// Some clients give up early, and some send a failed request again.
     Clients,
-    /// Some runs have one outage of up to several minutes.
+    /// Some runs have one outage of up to several minutes, and some cut nodes off until others take over.
     Outages,
     /// In some runs, the only fault hits one message.
     Messages,
@@ -193,7 +194,7 @@ pub struct Branch {
     pub seed: Seed,
 }
 
-/// The plan of a run whose sparse load has one main fault instead of rounds.
+/// The plan of a run whose sparse load has a fixed sequence of faults instead of rounds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Plot {
     /// One long outage.
@@ -206,6 +207,13 @@ pub enum Plot {
         /// How late the message is, or how long its sender or receiver stops.
         delay_ms: u64,
     },
+    /// Isolations that outlast a failover, with steps of the wall clocks.
+    Takeovers {
+        /// The length of each isolation.
+        length_ms: u64,
+    },
+    /// Crashes that leave a hole in the unsynced writes, each followed by writes and another crash.
+    Crashes,
 }
 
 impl Plot {
@@ -214,7 +222,11 @@ impl Plot {
 
     /// The length of the load in milliseconds, if a long round lasts `scale_ms`.
     pub fn load_ms(self, scale_ms: u64) -> u64 {
-        let (Plot::Outage { length_ms: main_ms } | Plot::SingleMessage { delay_ms: main_ms }) = self;
+        let main_ms = match self {
+            Plot::Outage { length_ms: main_ms } | Plot::SingleMessage { delay_ms: main_ms } => main_ms,
+            Plot::Takeovers { length_ms } => Plot::ROUNDS * length_ms,
+            Plot::Crashes => 0,
+        };
         main_ms + 2 * Plot::ROUNDS * scale_ms
     }
 }
@@ -224,8 +236,10 @@ impl Plot {
 pub struct Variation {
     /// If rounds replace the steady load and the nemesis, the length of a long round in milliseconds.
     pub rounds: Option<u64>,
-    /// The main fault, if the run has one in place of rounds.
+    /// The sequence of faults, if the run has one in place of rounds.
     pub plot: Option<Plot>,
+    /// The fault that restarts all nodes late in the load, and again at its end.
+    pub final_crash: Option<Fault>,
     /// Whether the run ends with its load, because it only shows which messages a fault can hit.
     pub(crate) is_census: bool,
     /// The message that such a run has chosen for [`Plot::SingleMessage`].

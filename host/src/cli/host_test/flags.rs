@@ -173,7 +173,7 @@ pub(in crate::cli) struct RunOptions {
 
     /// Seed for all random choices.
     ///
-    /// By default, a random seed is chosen and printed.
+    /// Without this flag, a test prints the seed that it has chosen, and a hunt starts from seed 1.
     #[arg(long, value_name = "N", help_heading = "Run")]
     pub seed: Option<Seed>,
 

@@ -89,6 +89,40 @@ fn a_hunt_finds_the_bugs_of_clocks_calls_and_disks() {
 
 #[test]
 #[ignore = "suite: js-hunts"]
+fn a_hunt_finds_the_bugs_of_leases_and_of_holes_in_a_log() {
+    assert_found_only_in_the_wrong_twin(&[
+        ("append-after-gap", "g-counter"),
+        ("leader-lease", "lin-kv"),
+        ("read-leases", "txn-list-append"),
+        ("revived-tail", "txn-list-append"),
+    ]);
+}
+
+#[test]
+#[ignore = "suite: js-hunts"]
+fn a_hunt_restarts_nodes_that_hold_much_data() {
+    with_language("js", |_| {
+        for (name, workload) in [("one-byte-reservation", "unique-ids"), ("unpadded-segments", "kafka")] {
+            let wrong = Project::new(name, workload, true).hunt("--events 400000");
+            assert_eq!(wrong["verdict"], "invalid", "{name}: {wrong}");
+            let flags = format!("--runs 1 --seed {}", wrong["findings"][0]["seed"]);
+            let correct = Project::new(name, workload, false).hunt(&flags);
+            assert_eq!(correct["verdict"], "valid", "{name}: {correct}");
+        }
+    });
+}
+
+#[test]
+#[ignore = "suite: js-hunts"]
+fn a_hunt_has_no_faults_before_its_load() {
+    with_language("js", |_| {
+        let hunt = Project::new("calls-in-setup", "broadcast", false).hunt("--runs 64 --time-limit 2");
+        assert_eq!((&hunt["verdict"], &hunt["undecided"]), (&json!("valid"), &json!(0)), "{hunt}");
+    });
+}
+
+#[test]
+#[ignore = "suite: js-hunts"]
 fn a_finding_says_how_much_skew_it_needs_and_that_much_can_be_excluded() {
     with_language("js", |_| {
         let project = Project::new("wall-clock-lease", "lin-kv", true);

@@ -1,21 +1,20 @@
 //! Decides when a hunt tries a high volume of operations, to reach code behind a threshold that has no
-//! setting.
+//! setting, and to restart nodes that hold much data.
 
 use std::collections::BTreeMap;
 
 use glomers_protocol::interface::Claim;
 use glomers_simulator::inspection::assertions::{Assertions, Name};
 
-/// The approximate number of events in a high-volume run.
-const USUAL_EVENTS: u64 = 50_000;
+/// The events of ordinary runs before the first high-volume run, which takes about 50,000.
+const HEAD_START: u64 = 100_000;
 
 /// High-volume runs get one in this many events, as long as few have been tried or they reach an assertion
 /// that ordinary runs miss.
 const SHARE: u64 = 5;
 const TRIES: u64 = 6;
 
-/// Unproductive high-volume runs get one in this many events. The missed assertions may be unreachable, or
-/// need something other than volume.
+/// Unproductive high-volume runs get one in this many events.
 const FRUITLESS_SHARE: u64 = 32;
 
 /// The assertions reached and the events spent, by ordinary and by high-volume runs.
@@ -42,9 +41,8 @@ impl Volume {
 
     /// Whether the next run should have a high volume of operations.
     pub fn is_due(&self) -> bool {
-        let missed: Vec<bool> =
-            self.reached.values().filter(|[ordinary, _]| !ordinary).map(|[_, high]| *high).collect();
-        let share = if missed.contains(&true) || self.high_runs < TRIES { SHARE } else { FRUITLESS_SHARE };
-        !missed.is_empty() && (self.events[1] + USUAL_EVENTS) * (share - 1) < self.events[0]
+        let is_fruitful = self.reached.values().any(|[ordinary, high]| *high && !ordinary);
+        let share = if is_fruitful || self.high_runs < TRIES { SHARE } else { FRUITLESS_SHARE };
+        HEAD_START + self.events[1] * (share - 1) < self.events[0]
     }
 }

@@ -8,6 +8,7 @@ use super::planner::{Step, Steps};
 use crate::Test;
 use crate::nemesis::{FaultAction, Skew};
 use crate::random::{Stream, log_uniform};
+use crate::strategies::Plot;
 
 const NS_PER_MS: u64 = 1_000_000;
 
@@ -18,7 +19,8 @@ const MAX_STEPS: usize = 16;
 /// time service would do.
 pub(super) fn plan(test: &Test) -> Steps {
     let (most_ms, nodes) = (test.variation.max_skew_ms, test.options.nodes.len());
-    if most_ms == 0 || test.script.is_some() {
+    let has_own_steps = matches!(test.variation.plot, Some(Plot::Takeovers { .. }));
+    if most_ms == 0 || test.script.is_some() || has_own_steps {
         return Steps::new();
     }
     let rng = &mut test.seed.stream("clocks", 0);

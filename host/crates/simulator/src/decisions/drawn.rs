@@ -7,18 +7,18 @@ use glomers_services as services;
 use rand::RngExt;
 
 use super::adversary::{Adversary, Load};
-use super::planner::{Fork, Observation, Planner, Steps};
+use super::planner::{Fork, Observation, Planner, Step, Steps};
 use super::rounds::Rounds;
 use super::swaps::Swaps;
 use super::{Next, Odds, Passage, clocks};
 use crate::Test;
 use crate::disks::Kept;
 use crate::journal::MessageId;
-use crate::nemesis::{CallFailure, Nemesis, Operator};
+use crate::nemesis::{CallFailure, Nemesis, Operator, Targets, describe};
 use crate::network::{Latency, Links};
 use crate::random::{Probability, Seed, Stream, uniform};
 use crate::single_message::MessageFault;
-use crate::strategies::Plot;
+use crate::strategies::{Delay, Plot};
 use crate::workload::{Draws, Invocation};
 
 #[derive(Debug)]
@@ -30,8 +30,14 @@ pub(super) struct Drawn {
     pub rounds: Option<Rounds>,
     pub adversary: Adversary,
     swaps: Option<Swaps>,
-    /// The changes of the wall clocks, until the load begins.
-    clocks: Steps,
+    /// The steps that depend on no observation, until the load begins.
+    fixed_steps: Steps,
+    /// Whether the nodes are still being set up, so that no message has a fault.
+    pub is_preparing: bool,
+    /// Whether a search has chosen the latency, which then counts as a fault.
+    is_latency_transient: bool,
+    /// Whether most crashes leave a hole in the unsynced writes.
+    prefers_holes: bool,
     /// The message that the run's only fault hits, with that fault and its delay in milliseconds.
     target: Option<(MessageId, MessageFault, u64)>,
     /// The same fault and delay, while that message is being sent.
@@ -79,10 +85,27 @@ impl Streams {
     }
 }
 
-/// Forwards each observation and fork to all of the seed's planners.
+/// Plans the restarts of [`final_crash`](crate::strategies::Variation::final_crash). The load goes on after
+/// the first one, and the run's final reads follow the second.
+fn final_crashes(test: &Test) -> Steps {
+    let everyone = Targets { share: None, nodes: (0..test.options.nodes.len()).collect() };
+    let fault = test.variation.final_crash.filter(|_| test.script.is_none());
+    let Some(crash) = fault.and_then(|fault| describe(fault).start_on(everyone)) else { return Steps::new() };
+    // The odd offsets keep the steps apart from other events, whose order a replay could not know.
+    let restart = |by_ns: u64| {
+        let before = |ns| by_ns.saturating_sub(ns);
+        [(before(1_401), Step::Act(crash.clone())), (before(701), Step::End(crash.clone()))]
+    };
+    [test.time_limit_ns / 10 * 9, test.time_limit_ns].into_iter().flat_map(restart).collect()
+}
+
+/// Forwards each fork, and each observation of the load, to all of the seed's planners.
 impl Planner for Drawn {
     fn observe(&mut self, now_ns: u64, observation: Observation, steps: &mut Steps) {
-        steps.append(&mut self.clocks);
+        if self.is_preparing {
+            return;
+        }
+        steps.append(&mut self.fixed_steps);
         self.adversary.observe(now_ns, observation, steps);
         self.swaps.iter_mut().for_each(|swaps| swaps.observe(now_ns, observation, steps));
         match &mut self.rounds {
@@ -113,7 +136,10 @@ impl Drawn {
             _ => None,
         };
         Drawn {
-            clocks: clocks::plan(test),
+            fixed_steps: clocks::plan(test).into_iter().chain(final_crashes(test)).collect(),
+            is_preparing: true,
+            is_latency_transient: test.variation.transient_delays.contains(&Delay::Latency),
+            prefers_holes: test.variation.plot == Some(Plot::Crashes),
             target,
             strike: None,
             nemesis,
@@ -126,10 +152,19 @@ impl Drawn {
 
     #[cfg(test)]
     pub fn without_faults(seed: Seed, nodes: usize) -> Drawn {
-        let nemesis = Nemesis::new(&crate::nemesis::Faults::default(), 0, nodes, seed);
-        let adversary = Adversary::new(Default::default(), nodes, seed);
-        let (rounds, swaps, clocks, target, strike) = Default::default();
-        Drawn { nemesis, rounds, adversary, swaps, clocks, target, strike, streams: Streams::of(seed, nodes) }
+        Drawn {
+            nemesis: Nemesis::new(&crate::nemesis::Faults::default(), 0, nodes, seed),
+            rounds: None,
+            adversary: Adversary::new(Default::default(), nodes, seed),
+            swaps: None,
+            fixed_steps: Steps::new(),
+            is_preparing: false,
+            is_latency_transient: false,
+            prefers_holes: false,
+            target: None,
+            strike: None,
+            streams: Streams::of(seed, nodes),
+        }
     }
 
     /// Reseeds the random streams and the planner of fault rounds in the middle of a run.
@@ -192,10 +227,15 @@ impl Drawn {
         latency.draw_ms(&mut self.streams.disks[node])
     }
 
-    /// Draws the unsynced writes that survive a crash. Five cases are equally likely: none, all, a random
-    /// subset, a prefix, and a prefix whose last write is torn.
+    /// Draws the unsynced writes that survive a crash. Unless the run prefers holes, five cases are equally
+    /// likely: none, all, a random subset, a prefix, and a prefix whose last write is torn.
     pub fn kept(&mut self, node: usize, unsynced: u32) -> Kept {
         let rng = &mut self.streams.disks[node];
+        if self.prefers_holes && unsynced > 1 && rng.random_ratio(3, 4) {
+            let (hole, keeps_rest) = (rng.random_range(0..unsynced - 1), rng.random());
+            let is_kept = |write: &u32| *write != hole && (keeps_rest || *write == hole + 1 || rng.random());
+            return Kept { writes: (0..unsynced).filter(is_kept).collect(), torn_after: None };
+        }
         let (way, length) = (rng.random_range(0..5), rng.random_range(0..=unsynced));
         let writes = match way {
             0 => Vec::new(),
@@ -216,6 +256,11 @@ impl Drawn {
     }
 
     pub fn passage(&mut self, now_ns: u64, ends: Option<(u32, u32)>, odds: Odds) -> Passage {
+        if self.is_preparing {
+            let latency = if self.is_latency_transient { odds.latency.calmed() } else { odds.latency };
+            let after_ms = self.latency_ms(Odds { latency, ..odds });
+            return Passage::Arrives { after_ms, again_after_ms: None };
+        }
         if odds.loss.happens(&mut self.streams.losses) {
             return Passage::Lost;
         }

@@ -301,6 +301,11 @@ impl Decisions {
         next
     }
 
+    /// Lets the faults begin.
+    pub(crate) fn begin_load(&mut self) {
+        self.drawn.is_preparing = false;
+    }
+
     /// Stops the adversary from delaying messages.
     pub(crate) fn end_adversary(&mut self) {
         self.drawn.adversary.disable();
@@ -406,7 +411,8 @@ impl Decisions {
 fn unlisted_faults(test: &Test) -> Faults {
     let faults =
         [(Fault::Skew, test.variation.max_skew_ms > 0), (Fault::GiveUp, test.variation.clients_give_up)];
-    faults.into_iter().filter(|(_, is_on)| *is_on && test.script.is_none()).map(|(fault, _)| fault).collect()
+    let faults = faults.into_iter().filter(|(_, is_on)| *is_on).map(|(fault, _)| fault);
+    faults.chain(test.variation.final_crash).filter(|_| test.script.is_none()).collect()
 }
 
 /// Decides the loss, latency and duplication of messages.

@@ -2,13 +2,14 @@
 //! the next begins without healing. Clients write little, because steady load repairs a bad state before a
 //! read can see it.
 //!
-//! A run with a [`Plot`] has the same sparse load, but one main fault in place of rounds.
+//! A run with a [`Plot`] has the same sparse load, but a fixed sequence of faults in place of rounds.
 //!
 //! This only plans; `run/steps` carries the steps out. They are recorded as ordinary operations, faults and
 //! message fates.
 
 mod branch;
 mod clients;
+mod crashes;
 mod faults;
 mod outages;
 mod overlaps;
@@ -16,6 +17,7 @@ mod repeats;
 mod requests;
 mod single_message;
 mod style;
+mod takeovers;
 mod triggers;
 
 use std::mem;
@@ -24,11 +26,13 @@ use rand::RngExt;
 use rand::seq::IndexedRandom;
 
 use self::clients::Habits;
+use self::crashes::Awaited;
 use self::faults::Disruption;
 use self::outages::LongOutage;
 use self::repeats::Episodes;
 use self::requests::{PerWindow, Window};
 use self::style::Style;
+use self::takeovers::Takeovers;
 use self::triggers::{Cue, Trigger};
 use super::planner::{Fork, Observation, Planner, Step, Steps};
 use super::traffic::{Shapes, Traffic};
@@ -94,6 +98,8 @@ enum Arrangement {
     Outage(LongOutage),
     /// The run's target, if it has one yet, and the delay of its fault in nanoseconds.
     SingleMessage(Option<Target>, u64),
+    Takeovers(Takeovers),
+    Crashes(Awaited),
 }
 
 /// Plans the rounds of one run.
@@ -150,6 +156,8 @@ impl Planner for Rounds {
             Arrangement::Outage(_) => self.observe_in_outage(now_ns, observation),
             Arrangement::SingleMessage(..) if observation == Observation::Start => self.plan_quiet_run(),
             Arrangement::SingleMessage(..) => {}
+            Arrangement::Takeovers(_) => self.observe_in_takeovers(now_ns, observation),
+            Arrangement::Crashes(_) => self.observe_in_crashes(now_ns, observation),
         }
         steps.append(&mut self.steps);
     }
@@ -179,11 +187,13 @@ impl Rounds {
             Some(Plot::SingleMessage { delay_ms }) => {
                 Arrangement::SingleMessage(test.variation.target.clone(), delay_ms * NS_PER_MS)
             }
+            Some(Plot::Takeovers { length_ms }) => Arrangement::Takeovers(Takeovers::of(test, length_ms)),
+            Some(Plot::Crashes) => Arrangement::Crashes(Awaited::Beginning),
         };
         let style = match arrangement {
             Arrangement::Rounds => style,
             Arrangement::Outage(_) => Style { holds: 0, ..style },
-            Arrangement::SingleMessage(..) => Style { holds: 0, can_repeat: false, ..style },
+            _ => Style { holds: 0, can_repeat: false, timing: None, ..style },
         };
         Rounds {
             arrangement,

@@ -32,7 +32,7 @@ use crate::nemesis::{FaultAction, Storage, Targets, describe};
 use crate::network::{Links, majority};
 use crate::random::Stream;
 use crate::server_profile::Refusals;
-use crate::workload::probes::{Data, latest, touch};
+use crate::workload::probes::{Data, latest, spread, touch};
 use crate::workload::{Definition, Invocation};
 
 /// How many operations are generated for each node in search of a read and a write.
@@ -163,7 +163,7 @@ impl Loop<'_> {
                 self.stay_quiet();
             }
             self.begin_stage("awaiting reads");
-            let reads = check.data.reads(latest(&check.keys));
+            let reads = check.data.reads(&[&spread(&check.keys), latest(&check.keys)].concat());
             self.read_everywhere(check, &reads)?;
         }
         if scope.is_some() {

@@ -216,8 +216,9 @@ impl World {
         }
     }
 
-    /// Starts the load's clock and the adversary's targeted faults.
+    /// Starts the load's clock and the faults.
     pub fn begin_load(&mut self, test: &Test) {
+        self.decisions.begin_load();
         (self.load_began_ns, self.network.is_calm) = (self.now_ns, false);
         self.varies_swaps = test.faults.successor().is_some();
         self.is_ambushing = self.has_adversary;

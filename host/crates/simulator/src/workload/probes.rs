@@ -189,6 +189,12 @@ pub(crate) fn latest(keys: &[Value]) -> &[Value] {
     &keys[keys.len().saturating_sub(MAX_KEYS)..]
 }
 
+/// Keys from the whole run, if it has written so many that a restart might load only some of them.
+pub(crate) fn spread(keys: &[Value]) -> Vec<Value> {
+    let step = keys.len() / MAX_KEYS;
+    if step < MAX_KEYS { Vec::new() } else { keys.iter().step_by(step).take(MAX_KEYS).cloned().collect() }
+}
+
 /// Moves a key to the end of a list of keys.
 pub(crate) fn touch(keys: &mut Vec<Value>, key: &Value) {
     keys.retain(|other| other != key);

@@ -270,7 +270,8 @@ pub struct TestOptions {
     ///
     /// `triggers` ends a round on a rare message, a disk sync, an acknowledgement or an assertion.
     ///
-    /// `restarts` restarts nodes instantly, so that they receive messages that were in flight.
+    /// `restarts` restarts nodes instantly, so that they receive messages that were in flight. Some runs
+    /// crash a node during a sync, let it write, and crash it again.
     ///
     /// `holds` delays messages and their duplicates until a round ends.
     ///
@@ -283,7 +284,8 @@ pub struct TestOptions {
     ///
     /// `clients` makes some clients give up early, and some send a failed request again.
     ///
-    /// `outages` gives some runs one outage of up to eight minutes.
+    /// `outages` gives some runs one outage of up to eight minutes. Others cut a node off its peers and
+    /// services until the rest have taken over, and set a wall clock meanwhile.
     ///
     /// `messages` adds quiet runs in which one message is lost, late or repeated, or its sender or receiver stops.
     #[arg(long, value_name = "LIST", num_args = 0..=1, require_equals = true,
@@ -295,7 +297,7 @@ pub struct TestOptions {
     ///
     /// SEED chooses the remaining faults of the `rounds` strategy. A hunt prints this flag in the command
     /// that reproduces a run which it continued with another seed. Can be repeated.
-    #[arg(long, value_name = "NANOSECONDS=SEED", value_parser = branch, help_heading = "Faults")]
+    #[arg(long, value_name = "NANOSECONDS=SEED", value_parser = branch, hide = true)]
     pub branch: Vec<(u64, u64)>,
 
     /// Choose the value of a setting at random for each seed.
@@ -309,14 +311,14 @@ pub struct TestOptions {
     /// Deliver in-flight messages to a node that has restarted.
     ///
     /// Replies to calls that the node made before the restart are still lost.
-    #[arg(long, help_heading = "Faults")]
+    #[arg(long, hide = true)]
     pub keep_in_flight: bool,
 
     /// Make a node's timers take FACTOR times as long.
     ///
     /// The node's clock is not affected. Like other faults, the slowdown ends before the final reads. Can be
     /// repeated.
-    #[arg(long, value_name = "NODE=FACTOR", value_parser = slow_timers, help_heading = "Faults")]
+    #[arg(long, value_name = "NODE=FACTOR", value_parser = slow_timers, hide = true)]
     pub slow_timers: Vec<(String, u32)>,
 
     /// Reduce these delays to at most 1 ms when the faults end.
@@ -324,7 +326,7 @@ pub struct TestOptions {
     /// Without LIST, all three delays are reduced. A hunt chooses random values for the delays that you did
     /// not set, and adds those delays to this list.
     #[arg(long, value_name = "LIST", value_delimiter = ',', num_args = 0..=1, require_equals = true,
-        default_missing_value = "latency,scheduling-jitter,sync-latency", help_heading = "Faults")]
+        default_missing_value = "latency,scheduling-jitter,sync-latency", hide = true)]
     pub(crate) transient_delays: Vec<Delay>,
 
     /// Use scattered integers as keys and values, instead of consecutive ones.
@@ -413,8 +415,8 @@ pub struct TestOptions {
 
     /// How long the cluster takes to serve requests again after it loses a node.
     ///
-    /// A hunt makes its faults and its runs longer in proportion to this value. For a program that uses
-    /// sockets, a hunt measures the value unless you pass this flag.
+    /// A hunt makes its faults and its runs longer in proportion to this value. For a plugin, or a
+    /// program that uses sockets, a hunt measures the value unless you pass this flag.
     #[arg(long, value_name = "TIME", default_value = "1s", value_parser = duration, help_heading = "Verdict")]
     #[serde(with = "notation")]
     pub failover_time: Duration,

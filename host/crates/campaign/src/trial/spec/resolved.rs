@@ -167,7 +167,9 @@ fn adversary_options(test: &Test) -> impl Iterator<Item = (String, Value)> {
         .chain(adversary.bursts.then(|| ("bursts".to_owned(), json!(true))))
         .chain(test.variation.rounds.map(|scale_ms| match test.variation.plot {
             Some(Plot::Outage { .. }) => ("long-outage".to_owned(), json!(true)),
-            Some(_) => ("single-message".to_owned(), json!(true)),
+            Some(Plot::SingleMessage { .. }) => ("single-message".to_owned(), json!(true)),
+            Some(Plot::Takeovers { .. }) => ("takeovers".to_owned(), json!(true)),
+            Some(Plot::Crashes) => ("double-crashes".to_owned(), json!(true)),
             None => ("rounds-ms".to_owned(), json!(scale_ms)),
         }))
         .chain(test.variation.clients_give_up.then(|| ("clients-give-up".to_owned(), json!(true))))

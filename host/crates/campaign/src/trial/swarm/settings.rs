@@ -45,6 +45,8 @@ fn describe(name: &str, value: &Value) -> String {
     let unit = match name {
         "rounds-ms" => return format!("sparse load in rounds of {value} ms"),
         "long-outage" => return "sparse load with a long outage".to_owned(),
+        "takeovers" => return "sparse load with isolations that outlast a failover".to_owned(),
+        "double-crashes" => return "sparse load with pairs of crashes".to_owned(),
         "single-message" => return "sparse load with a fault at one message".to_owned(),
         "clients-give-up" => return "clients that give up early".to_owned(),
         "clients-retry" => return "clients that retry".to_owned(),

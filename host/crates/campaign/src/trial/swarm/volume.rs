@@ -4,6 +4,7 @@
 use glomers_simulator::Test;
 use glomers_simulator::nemesis::Fault;
 use glomers_simulator::random::{Seed, Stream, heavy_tail};
+use rand::RngExt;
 
 use super::fixed::Dimension;
 use super::{NS_PER_MS, Swarm, one_of, stretch};
@@ -29,7 +30,7 @@ impl Swarm {
     }
 
     /// Configures a run with many clients on a fast network. Its faults last long enough for a node to fall
-    /// far behind.
+    /// far behind. If nodes may crash, all of them restart when they hold the most data.
     pub(super) fn choose_high_volume(&self, test: &mut Test, rng: &mut Stream) {
         let factor = heavy_tail(rng, 8);
         self.resize(test, one_of(&[3, 3, 5], rng), 10 * factor as usize);
@@ -42,6 +43,8 @@ impl Swarm {
         self.vary(Dimension::NemesisInterval, test, |test| {
             test.nemesis_interval_ns = one_of(&[1_000, 2_000, 3_000], rng) * stretch(test) * NS_PER_MS;
         });
+        let crash = [Fault::Kill, Fault::KillProcess].into_iter().find(|fault| test.faults.has(*fault));
+        test.variation.final_crash = crash;
         // Use only one kind of fault, because several kinds together would block the load for most of the
         // run.
         let outages =
@@ -49,7 +52,9 @@ impl Swarm {
         let kinds = if outages.kinds().is_empty() { test.faults.kinds() } else { outages.kinds() };
         if !kinds.is_empty() {
             let kind = one_of(kinds, rng);
-            test.faults = test.faults.only(|fault| fault == kind);
+            // Without any, the nodes have more data to recover.
+            let is_calm = crash.is_some() && rng.random();
+            test.faults = test.faults.only(|fault| fault == kind && !is_calm);
         }
     }
 }

@@ -2,7 +2,7 @@
 //! faults to that time.
 
 use super::{Check, Loop, Probe};
-use crate::nemesis::{Fault, FaultAction, Targets};
+use crate::nemesis::{CallFailure, Fault, FaultAction, Outage, Targets};
 use crate::network::Links;
 use crate::run::{NS_PER_MS, Phase};
 
@@ -13,8 +13,8 @@ impl Loop<'_> {
     /// Cuts off one node after another, and returns the longest time until another node has completed a read
     /// and a write. This covers the leader, if there is one. Attempts that never end do not count.
     ///
-    /// If the test has the fault `kill-process`, it kills the nodes instead. The result is then 0 unless
-    /// every attempt ends.
+    /// If the test has the fault `service`, the node also loses its services. If it has `kill-process`, it
+    /// kills the nodes instead. The result is then 0 unless every attempt ends.
     pub(in crate::run) fn measure_failover(&mut self) -> u64 {
         self.phase = Phase::Quiet;
         self.world.begin_load(self.test);
@@ -25,15 +25,22 @@ impl Loop<'_> {
             if self.probe_nodes(&mut check).is_err() {
                 break;
             }
-            let fault = if kills {
-                FaultAction::KillProcess(Targets { share: None, nodes: vec![victim] })
+            // A node may take a lease only when it gets a request.
+            let probe = self.served_nodes().contains(&victim).then(|| self.draw_probe(&mut check, victim));
+            self.try_once(&mut check, &mut Vec::from_iter(probe));
+            let targets = Targets { share: None, nodes: vec![victim] };
+            let mut faults = vec![if kills {
+                FaultAction::KillProcess(targets.clone())
             } else {
                 FaultAction::StartPartition(
                     None,
                     Links::such_that(count, |src, dest| src == victim || dest == victim),
                 )
-            };
-            self.act(fault.clone());
+            }];
+            if self.test.faults.has(Fault::Service) {
+                faults.push(FaultAction::FailServices(targets, Outage::Total(CallFailure::LostRequest)));
+            }
+            faults.iter().for_each(|fault| self.act(fault.clone()));
             let others = self.served_nodes().filter(|node| *node != victim);
             let mut probes: Vec<Probe> = others.map(|node| self.draw_probe(&mut check, node)).collect();
             let began_ns = self.world.now_ns;
@@ -43,7 +50,7 @@ impl Loop<'_> {
             }
             longest_ns = longest_ns.max(self.world.now_ns - began_ns);
             survived += 1;
-            self.end_fault(fault);
+            faults.into_iter().for_each(|fault| self.end_fault(fault));
             if kills && survived < count {
                 self.advance(self.world.now_ns + RECONNECT_NS, |_| false);
             }
