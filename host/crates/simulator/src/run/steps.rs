@@ -2,6 +2,7 @@
 
 use super::{Event, Loop, Phase, World};
 use crate::decisions::planner::{Observation, Step};
+use crate::nemesis::FaultAction;
 
 impl World {
     /// Starts the planners, when the load begins or after a fork.
@@ -28,10 +29,11 @@ impl Loop<'_> {
             return;
         }
         match step {
+            Step::Act(action) if self.is_void(&action) => {}
             Step::Act(action) => self.act(action),
             Step::Next(action) => {
                 // Faults that a schedule ends at the same time may have ended together already.
-                if self.incidents.faults.is_applicable(&action) {
+                if self.incidents.faults.is_applicable(&action) && !self.is_void(&action) {
                     self.act(action);
                 }
                 self.world.notice(Observation::Advanced);
@@ -45,5 +47,12 @@ impl Loop<'_> {
             Step::Repeat { node, before_ns, count } => self.world.repeat(node, before_ns, count),
             Step::Timer(number) => self.world.notice(Observation::Timer(number)),
         }
+    }
+
+    /// Whether an action is a random partition that cuts no link. One in a schedule keeps its records in the
+    /// history, so that a stored run replays with the same indices.
+    fn is_void(&self, action: &FaultAction) -> bool {
+        matches!(action, FaultAction::StartPartition(_, cut) if cut.pairs().next().is_none())
+            && self.world.since_load_ns() >= self.world.decisions.scripted_until_ns()
     }
 }
