@@ -214,6 +214,16 @@ pub trait Cluster {
         Vec::new()
     }
 
+    /// The name of the plugin that a node runs, if the cluster knows it.
+    fn running_plugin(&self, _node: usize) -> Option<String> {
+        None
+    }
+
+    /// The name of the plugin that a node was last asked to swap to, if the cluster knows it.
+    fn requested_plugin(&self, _node: usize) -> Option<String> {
+        None
+    }
+
     /// Waits until `until_ns` or until a node produces output, and returns the current time.
     fn wait(&mut self, until_ns: u64) -> u64;
 

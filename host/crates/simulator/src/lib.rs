@@ -12,6 +12,7 @@ pub mod disks;
 pub mod failed_start;
 pub mod inspection;
 pub mod journal;
+pub mod lifecycle;
 pub mod livelock;
 pub mod liveness;
 pub mod log;
@@ -229,6 +230,8 @@ pub struct Run {
     pub idle: Vec<usize>,
     /// The plugin swaps, both completed and refused.
     pub swaps: Vec<Swap>,
+    /// The crashes, restarts and outcomes of swaps, in order.
+    pub lifecycle: Vec<lifecycle::Change>,
     /// The outcomes of the plugins' assertions.
     pub assertions: Assertions,
     /// Invariants that did not hold.

@@ -151,6 +151,8 @@ pub struct SimulatedCluster<'p> {
     /// The plugin that an upgrade installs.
     upgrade: Option<&'p Plugin>,
     builds: Builds,
+    /// The hashes and names of the plugins other than `builds`.
+    plugin_names: Vec<([u8; 32], &'p str)>,
     /// The names of the services that the last slots play.
     fakes: Arc<[String]>,
     setup: Setup,
@@ -186,6 +188,10 @@ struct Slot {
     is_upgraded: bool,
     /// The number of the build that the node runs and restarts with, or 0 for its first plugin.
     build: usize,
+    /// The hash of the plugin that the node runs, or ran last.
+    running: [u8; 32],
+    /// The hash of the plugin that the node was last asked to swap to.
+    requested: [u8; 32],
     /// Whether the node has had a `swap-to`.
     uses_builds: bool,
     /// Set if the latest `swap-to` resets fields.
@@ -251,6 +257,7 @@ impl<'p> SimulatedCluster<'p> {
             initial: Vec::new(),
             upgrade: None,
             builds: Builds::default(),
+            plugin_names: Vec::new(),
             fakes: Arc::default(),
             setup,
             wall_clock: WallClock::default(),
@@ -275,8 +282,18 @@ impl<'p> SimulatedCluster<'p> {
         SimulatedCluster { successor, ..self }
     }
 
+    /// Names the main plugin and its successor, for reports. Call it after
+    /// [`SimulatedCluster::with_successor`].
+    pub fn with_names(mut self, main: &'p str, successor: Option<&'p str>) -> Self {
+        self.plugin_names.extend(self.successor.map(Plugin::version).zip(successor));
+        self.plugin_names.push((self.plugin.version(), main));
+        self
+    }
+
     /// Sets the per-node initial plugins and the upgrade. `names` lists all nodes in index order.
-    pub fn with_versions(self, versions: &'p Versions, names: &[String]) -> Self {
+    pub fn with_versions(mut self, versions: &'p Versions, names: &[String]) -> Self {
+        let named = versions.initial.iter().map(|(_, version)| version).chain(&versions.upgrade);
+        self.plugin_names.extend(named.map(|version| (version.plugin.version(), &*version.name)));
         let initial = names.iter().map(|name| versions.initial_of(name)).collect();
         SimulatedCluster {
             initial,
@@ -301,6 +318,11 @@ impl<'p> SimulatedCluster<'p> {
         upgrade.or(self.initial.get(node).copied().flatten()).unwrap_or(self.plugin)
     }
 
+    fn name_of(&self, hash: [u8; 32]) -> Option<String> {
+        let named = self.plugin_names.iter().find(|(other, _)| *other == hash);
+        named.map(|(_, name)| (*name).to_owned()).or_else(|| self.builds.name_of(hash))
+    }
+
     /// Runs one event on a node, unless the node is down.
     fn event(
         &mut self,
@@ -322,7 +344,8 @@ impl<'p> SimulatedCluster<'p> {
         let violated = is_checked.then(|| check_swap_invariants(running)).and_then(Result::err);
         running.environment().update(&mut self.wall_clock);
         while let Some(event) = running.take_swap_event() {
-            slot.build = self.builds.number_of(running.running_version()).unwrap_or(0);
+            slot.running = running.running_version();
+            slot.build = self.builds.number_of(slot.running).unwrap_or(0);
             let direction = if slot.is_returning { "on the way back to the first plugin, " } else { "" };
             match event {
                 SwapEvent::Swapped { text, warning, .. } => {
@@ -412,6 +435,7 @@ impl Cluster for SimulatedCluster<'_> {
         slot.death = None;
         let build = self.builds.get(slot.build);
         let plugin = build.as_ref().or(self.successor.filter(|_| slot.runs_successor)).unwrap_or(first);
+        slot.running = plugin.version();
         let may_swap = self.successor.is_some() || self.is_shell;
         let needs_recording = may_swap || self.isolates_inspection && is_changed_by_inspection(plugin);
         let copy_method = if needs_recording { CopyMethod::Replay } else { CopyMethod::InProcess };
@@ -476,6 +500,7 @@ impl Cluster for SimulatedCluster<'_> {
         let (Some(successor), otherwise) = (self.successor, self.setup.otherwise) else { return };
         let was_returning = std::mem::take(&mut self.nodes[node].is_returning);
         if again || was_returning || !self.nodes[node].runs_successor {
+            self.nodes[node].requested = successor.version();
             self.event(node, now_ns, |running| running.swap(now_ns, successor, otherwise));
         }
     }
@@ -484,6 +509,7 @@ impl Cluster for SimulatedCluster<'_> {
         if self.nodes[node].runs_successor {
             self.nodes[node].is_returning = true;
             let first = self.first_plugin(node);
+            self.nodes[node].requested = first.version();
             self.event(node, now_ns, |running| running.swap(now_ns, first, Otherwise::Refuse));
         }
     }
@@ -495,7 +521,7 @@ impl Cluster for SimulatedCluster<'_> {
 
     fn order_swap(&mut self, node: usize, SwapOrder { build, mode }: &SwapOrder, now_ns: u64) {
         let (Some(plugin), slot) = (self.builds.get(*build), &mut self.nodes[node]) else { return };
-        slot.uses_builds = true;
+        (slot.uses_builds, slot.requested) = (true, plugin.version());
         if slot.node.is_none() {
             slot.build = *build;
         }
@@ -590,6 +616,14 @@ impl Cluster for SimulatedCluster<'_> {
 
     fn take_swap_incidents(&mut self) -> Vec<(usize, SwapIncident)> {
         std::mem::take(&mut self.swap_incidents)
+    }
+
+    fn running_plugin(&self, node: usize) -> Option<String> {
+        self.name_of(self.nodes[node].running)
+    }
+
+    fn requested_plugin(&self, node: usize) -> Option<String> {
+        self.name_of(self.nodes[node].requested)
     }
 
     fn wait(&mut self, until_ns: u64) -> u64 {

@@ -61,6 +61,11 @@ impl Builds {
         Some(self.lock().iter().position(|build| build.plugin.version() == hash)? + 1)
     }
 
+    /// The name of the first build with this hash.
+    pub(crate) fn name_of(&self, hash: [u8; 32]) -> Option<String> {
+        Some(self.lock().iter().find(|build| build.plugin.version() == hash)?.name.clone())
+    }
+
     /// All builds, in order.
     pub fn to_vec(&self) -> Vec<Version> {
         self.lock().clone()

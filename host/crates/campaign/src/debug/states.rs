@@ -114,7 +114,7 @@ mod tests {
                     None => Some(json!([new])),
                 };
                 held.push(Some(new));
-                Turn { time_ns: nth as u64, node: 1, cause: Cause::Timer, sent: [0, 0], change }
+                Turn { time_ns: nth as u64, node: 1, cause: Cause::Timer, sent: [0, 0], logged: 0, change }
             })
             .collect();
         let moments = Moments::of(&turns, 2);

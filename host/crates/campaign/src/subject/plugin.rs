@@ -111,7 +111,8 @@ impl Subject for PluginSubject {
         let cluster = cluster
             .with_versions(&test.variation.versions, nodes)
             .with_fakes(&test.options.fakes, &self.fakes);
-        Box::new(cluster.with_successor(self.successor.as_ref()))
+        let cluster = cluster.with_successor(self.successor.as_ref());
+        Box::new(cluster.with_names(&self.name.name, test.faults.successor()))
     }
 
     fn keeping(&self, request: &Request, spec: &TestSpec) -> Keeping {

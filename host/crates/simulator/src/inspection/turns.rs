@@ -37,6 +37,9 @@ pub struct Turn {
     /// The journal IDs of the messages that the node sent, as a half-open range.
     #[serde(default, skip_serializing_if = "is_empty")]
     pub sent: [MessageId; 2],
+    /// The number of lines in the node's log when the step began, or 0 if that is unknown.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub logged: usize,
     /// The [difference](super::difference) from the node's previous state, or `None` if the state is
     /// unchanged.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -45,6 +48,10 @@ pub struct Turn {
 
 fn is_empty([start, end]: &[MessageId; 2]) -> bool {
     start == end
+}
+
+fn is_zero(count: &usize) -> bool {
+    *count == 0
 }
 
 impl Turn {

@@ -72,7 +72,7 @@ impl Loop<'_> {
         let mut swap_incidents = nodes.cluster.take_swap_incidents();
         // A swap that completed during the follow-up is not recorded, so neither is its warning.
         swap_incidents.retain(|(_, incident)| !has_follow_up || !matches!(incident, SwapIncident::Forced(_)));
-        incidents.note_swap_incidents(swap_incidents, nodes.names, &mut world);
+        incidents.note_swap_incidents(swap_incidents, None, (nodes.names, nodes.cluster), &mut world);
         let (mut decisions, idle) = world.decisions.finish();
         let notes = notes::of_decisions(test, &decisions, world.load_began_ns, &world.journal);
         world.journal.notes.extend(notes);
@@ -89,6 +89,7 @@ impl Loop<'_> {
             crashes: incidents.crashes,
             offences: incidents.offences.into_all(),
             swaps: incidents.swaps,
+            lifecycle: incidents.lifecycle,
             assertions: incidents.assertions,
             breaches: inside.breaches,
             turns: inside.turns,

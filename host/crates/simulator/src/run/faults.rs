@@ -5,6 +5,7 @@ use glomers_checker::history::{Kind, Op, Process, Value};
 use super::{Life, Loop};
 use crate::disks::SimulatedDisk;
 use crate::inspection::turns::Cause;
+use crate::lifecycle::{self, Change};
 use crate::nemesis::{FaultAction, SwapMode, SwapOrder};
 use crate::network::{DropReason, Links};
 
@@ -145,9 +146,14 @@ impl Loop<'_> {
         self.sample_states();
         self.report_if_unready(node);
         self.world.network.take_down(node);
+        let was_alive = self.nodes.all[node].is_alive();
         kill(self);
         self.nodes.all[node].declared_state = None;
         self.inspect_after_turn(node, Cause::End, self.world.journal.messages().end);
+        if was_alive {
+            let kill = Change::new(self.world.now_ns, node, lifecycle::Kind::Kill);
+            self.incidents.lifecycle.push(Change { cause: Some(Cause::End), ..kill });
+        }
         for message in self.nodes.all[node].held.drain(..) {
             self.world.lose(message, DropReason::Down);
         }

@@ -3,9 +3,11 @@
 use std::collections::BTreeMap;
 
 use super::world::World;
-use crate::cluster::{Death, SwapIncident};
+use crate::cluster::{Cluster, Death, SwapIncident};
 use crate::disks::Loss;
 use crate::inspection::assertions::Assertions;
+use crate::inspection::turns::Cause;
+use crate::lifecycle::{Change, Kind};
 use crate::nemesis::{FaultAction, FaultEpisode, Span, Spans};
 use crate::offence::Offences;
 use crate::operator::Declaration;
@@ -17,6 +19,7 @@ pub(super) struct Incidents {
     pub crashes: Vec<Crash>,
     pub offences: Offences,
     pub swaps: Vec<Swap>,
+    pub lifecycle: Vec<Change>,
     /// The node of each check of a swap that has passed.
     pub passed_checks: Vec<usize>,
     pub faults: Spans,
@@ -37,11 +40,12 @@ impl Incidents {
     pub fn note_swap_incidents(
         &mut self,
         incidents: Vec<(usize, SwapIncident)>,
-        names: &[String],
+        cause: Option<Cause>,
+        (names, cluster): (&[String], &dyn Cluster),
         world: &mut World,
     ) {
         for (node, incident) in incidents {
-            let (mut death, sequel) = match incident {
+            let (mut death, kind, sequel) = match incident {
                 SwapIncident::Forced(text) => {
                     world.observed.swap_warnings.push(SwapWarning {
                         node: names[node].clone(),
@@ -58,14 +62,18 @@ impl Incidents {
                     world.observed.resets.push((names[node].clone(), text));
                     continue;
                 }
-                SwapIncident::RolledBack(death) => (death, "rolled back to the old one"),
-                SwapIncident::Degraded(death) => (death, "kept serving, degraded"),
-                SwapIncident::Stopped(death) => (death, "was stopped while it waited to roll back"),
+                SwapIncident::RolledBack(death) => (death, Kind::Rollback, "rolled back to the old one"),
+                SwapIncident::Degraded(death) => (death, Kind::Degradation, "kept serving, degraded"),
+                SwapIncident::Stopped(death) => {
+                    (death, Kind::Degradation, "was stopped while it waited to roll back")
+                }
                 SwapIncident::KeepsCrashing(..) => {
                     world.observed.crash_loop.get_or_insert_with(|| names[node].clone());
                     continue;
                 }
             };
+            let (plugin, text) = (cluster.running_plugin(node), death.reason.clone());
+            self.lifecycle.push(Change { cause, plugin, text, ..Change::new(world.now_ns, node, kind) });
             death.reason += &format!(" (in the new version; the node {sequel})");
             self.crashed(&names[node], world.now_ns, death);
         }
@@ -85,10 +93,5 @@ impl Incidents {
             (*loss != Loss::default()).then(|| (nodes[*node].clone(), loss.clone()))
         };
         Span { losses: targets.nodes.iter().filter_map(loss).collect(), ..fault.span(nodes) }
-    }
-
-    /// Records a completed or refused plugin swap.
-    pub fn swapped(&mut self, node: &str, time_ns: u64, outcome: Result<String, String>) {
-        self.swaps.push(Swap { node: node.to_owned(), time_ns, outcome });
     }
 }

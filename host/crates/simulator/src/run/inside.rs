@@ -50,6 +50,8 @@ pub(super) struct Inside<'t> {
     pub has_omitted_states: bool,
     /// For each node, the number of turns that it has survived.
     pub live_turns: Vec<usize>,
+    /// For each node, the number of lines in its log after its latest turn.
+    logged: Vec<usize>,
     pub turns: Vec<Turn>,
     pub breaches: Vec<Breach>,
     pub coverage: Coverage,
@@ -77,6 +79,7 @@ impl<'t> Inside<'t> {
             placeholders: vec![None; nodes],
             has_omitted_states: false,
             live_turns: vec![0; nodes],
+            logged: vec![0; nodes],
             turns: Vec::new(),
             breaches: Vec::new(),
             coverage: Coverage::default(),
@@ -250,7 +253,8 @@ impl Loop<'_> {
         // The `inspect` call itself may have crashed the plugin.
         self.collect_outputs(cause);
         let sent = [first, self.world.journal.messages().end];
-        let mut turn = Turn { time_ns: self.world.now_ns, node, cause, sent, change: None };
+        let logged = std::mem::replace(&mut self.inside.logged[node], self.nodes.cluster.log(node).len());
+        let mut turn = Turn { time_ns: self.world.now_ns, node, cause, sent, logged, change: None };
         let remembers = self.test.inspection.remembers;
         let has_changed = self.inside.update(node, text);
         let before = std::mem::replace(&mut self.inside.placeholders[node], placeholder);

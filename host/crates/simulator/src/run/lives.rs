@@ -11,6 +11,7 @@ use super::{Event, INIT_TIMEOUT_NS, Life, Loop, NS_PER_MS, Phase, notes};
 use crate::clients::{self, Owner};
 use crate::cluster::{Death, Written};
 use crate::inspection::turns::Cause;
+use crate::lifecycle::{Change, Kind};
 use crate::network::{CALM_MS, DropReason};
 use crate::offence::Kind as Offending;
 use crate::outcome::Waiting;
@@ -23,12 +24,12 @@ const NATIVE_DELAY_NS: u64 = 100 * NS_PER_MS;
 impl Loop<'_> {
     /// Starts a node and sends it `init` from a new client.
     pub(super) fn start_node(&mut self, node: usize) {
+        let is_restart = self.nodes.all[node].life != Life::Absent;
         // A client program outlives its server, and is initialised only once.
-        let is_ready = self.world.has_clients && self.nodes.all[node].life != Life::Absent;
+        let is_ready = self.world.has_clients && is_restart;
         self.nodes.all[node].enter(Life::Up, self.world.now_ns);
         self.nodes.all[node].is_ready = is_ready;
-        self.world.network.bring_up(node);
-        self.turn(node, Cause::Start, |cluster, world| cluster.start(node, world.now_ns));
+        self.bring_up(node, is_restart);
         if is_ready {
             return;
         }
@@ -36,6 +37,19 @@ impl Loop<'_> {
         let name = serde_json::to_string(&self.nodes.names[node]).expect("strings can be written");
         let body = format!(r#"{{"type":"init","node_id":{name},"node_ids":{}}}"#, self.nodes.names_as_json);
         self.request(client, node, &body, INIT_TIMEOUT_NS);
+    }
+
+    /// Connects a node to the network, and starts its process.
+    pub(super) fn bring_up(&mut self, node: usize, is_restart: bool) {
+        // The restart precedes a death that its turn records, but only that turn chooses the plugin.
+        let place = self.incidents.lifecycle.len();
+        self.world.network.bring_up(node);
+        self.turn(node, Cause::Start, |cluster, world| cluster.start(node, world.now_ns));
+        if is_restart {
+            let (cause, plugin) = (Some(Cause::Start), self.nodes.cluster.running_plugin(node));
+            let restart = Change { cause, plugin, ..Change::new(self.world.now_ns, node, Kind::Restart) };
+            self.incidents.lifecycle.insert(place, restart);
+        }
     }
 
     pub(super) fn plan_alarm(&mut self, node: usize) {
@@ -147,7 +161,9 @@ impl Loop<'_> {
         }
     }
 
-    pub(super) fn record_death(&mut self, node: usize, death: Death) {
+    pub(super) fn record_death(&mut self, node: usize, cause: Cause, death: Death) {
+        let change = Change::new(self.world.now_ns, node, Kind::Death);
+        self.incidents.lifecycle.push(Change { cause: Some(cause), text: death.reason.clone(), ..change });
         let state = &mut self.nodes.all[node];
         (state.life, state.declared_state) = (Life::Dead, None);
         for message in state.held.drain(..) {

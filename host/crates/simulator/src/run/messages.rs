@@ -8,12 +8,14 @@ use glomers_protocol::{Body, is_client, quote};
 use super::nodes::{Life, Node, Nodes};
 use super::world::World;
 use super::{Incidents, Loop};
+use crate::Swap;
 use crate::clients::Clients;
 use crate::cluster::{Delivery, Output};
 use crate::decisions::planner::Observation;
 use crate::inspection::assertions::Outcome;
 use crate::inspection::turns::Cause;
 use crate::journal::MessageId;
+use crate::lifecycle::{self, Change};
 use crate::network::{DropReason, Receiver};
 use crate::offence::Kind as Offending;
 
@@ -41,7 +43,7 @@ impl Loop<'_> {
             nodes: Nodes { names, all, cluster, .. },
             ..
         } = self;
-        let (mut deaths, mut said, mut syncs) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut deaths, mut said, mut syncs, mut swaps) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
         let is_strict = cluster.carrier().is_none();
         let name =
             |index: usize| names.get(index).unwrap_or_else(|| &test.options.fakes[index - names.len()]);
@@ -62,11 +64,21 @@ impl Loop<'_> {
             }
             Output::Swap(outcome) => {
                 (all[node].open_swap, all[node].swap_order) = (None, None);
-                incidents.swapped(&names[node], world.now_ns, outcome);
+                swaps.push((node, outcome));
             }
             Output::Assertion(assertion) => said.push((node, assertion)),
             Output::Sync(call) => syncs.push((node, call)),
         });
+        for (node, outcome) in swaps {
+            let kind = if outcome.is_ok() { lifecycle::Kind::Swap } else { lifecycle::Kind::Refusal };
+            incidents.lifecycle.push(Change {
+                cause: Some(cause),
+                plugin: cluster.requested_plugin(node).or_else(|| test.faults.successor().map(str::to_owned)),
+                text: outcome.clone().unwrap_or_else(|reason| reason),
+                ..Change::new(world.now_ns, node, kind)
+            });
+            incidents.swaps.push(Swap { node: names[node].clone(), time_ns: world.now_ns, outcome });
+        }
         for (node, assertion) in said {
             if assertion.outcome == Outcome::Seen && assertion.name.0 != Claim::Always && node < names.len() {
                 world.notice(Observation::Assertion { node });
@@ -81,7 +93,8 @@ impl Loop<'_> {
         // incidents until the run is concluded.
         if self.recorded.is_none() {
             let checks = incidents.passed_checks.len();
-            incidents.note_swap_incidents(cluster.take_swap_incidents(), names, world);
+            let taken = cluster.take_swap_incidents();
+            incidents.note_swap_incidents(taken, Some(cause), (names, &**cluster), world);
             incidents.passed_checks[checks..].iter().for_each(|node| all[*node].swap_order = None);
         }
         for (node, call) in syncs {
@@ -92,7 +105,7 @@ impl Loop<'_> {
             }
         }
         for (node, death) in deaths {
-            self.restart_or_record_death(node, death);
+            self.restart_or_record_death(node, cause, death);
         }
     }
 

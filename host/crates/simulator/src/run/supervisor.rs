@@ -92,9 +92,9 @@ impl Loop<'_> {
     }
 
     /// Schedules the restart of a server that gave up during startup. Any other exit is recorded as a crash.
-    pub(super) fn restart_or_record_death(&mut self, node: usize, mut death: Death) {
+    pub(super) fn restart_or_record_death(&mut self, node: usize, cause: Cause, mut death: Death) {
         if !self.may_restart(node) {
-            return self.record_death(node, death);
+            return self.record_death(node, cause, death);
         }
         let (began_ns, is_ready) = (self.nodes.all[node].began_ns, self.nodes.all[node].is_ready);
         let is_disturbed = self.last_fault_ns().is_some_and(|fault_ns| fault_ns >= began_ns);
@@ -102,7 +102,7 @@ impl Loop<'_> {
         if restarts == MAX_RESTARTS {
             self.nodes.all[node].is_ready &= self.phase != Phase::Preparation;
             death.reason = format!("after {MAX_RESTARTS} restarts, {}", death.reason);
-            return self.record_death(node, death);
+            return self.record_death(node, cause, death);
         }
         self.supervisor.restarts[node] = Some(restarts + u64::from(!is_disturbed));
         if self.phase != Phase::Preparation {
@@ -126,8 +126,7 @@ impl Loop<'_> {
         let is_ready = state.is_ready;
         state.enter(Life::Up, self.world.now_ns);
         state.is_ready = is_ready;
-        self.world.network.bring_up(node);
-        self.turn(node, Cause::Start, |cluster, world| cluster.start(node, world.now_ns));
+        self.bring_up(node, true);
     }
 
     fn may_restart(&mut self, node: usize) -> bool {
