@@ -60,8 +60,7 @@ fn runs(store: &Path) -> Result<Vec<Stored>> {
     for workload in folders(store)? {
         for folder in folders(&workload)? {
             // Skip a directory without a test description. It is not a run, or its files are incomplete.
-            let Ok(text) = store::file::read_json(&folder.join(store::TEST)) else { continue };
-            runs.extend(serde_json::from_str(&text).ok().map(|about| Stored { folder, about }));
+            runs.extend(About::read(&folder).ok().map(|about| Stored { folder, about }));
         }
     }
     runs.sort_by(|a, b| a.folder.file_name().cmp(&b.folder.file_name()));
@@ -81,7 +80,7 @@ fn list(runs: &[Stored]) -> Result<()> {
     for Stored { folder, about } in runs {
         let text = store::file::read_json(&folder.join(store::RESULTS)).unwrap_or_default();
         let (path, stored) = (folder.display().to_string(), StoredVerdict::parse(&text));
-        let subject = format!("{} on {}", about.subject, counted(about.nodes.len(), "node"));
+        let subject = about.subject_on_nodes();
         full.add_row([&path, &subject, &about.seed.to_string(), &verdict(stored.as_ref(), |it| &it.reason)]);
         brief.add_row([&path, &about.subject, &verdict(stored.as_ref(), |it| &it.anomaly)]);
     }

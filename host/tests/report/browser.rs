@@ -21,7 +21,7 @@ pub(super) fn opened(run: &Finished) -> Browser {
 }
 
 /// Beginning and end of the time that is shown, in seconds.
-fn shown(browser: &mut Browser) -> (f64, f64) {
+pub(super) fn shown(browser: &mut Browser) -> (f64, f64) {
     let range = browser.text("#range");
     let mut times = range.split_whitespace().filter_map(|word| word.parse().ok());
     (times.next().expect("a beginning"), times.next().expect("an end"))
@@ -37,6 +37,15 @@ pub(super) fn pixels(browser: &mut Browser, pane: &str, colour: &str) -> u64 {
          let count = 0; for (let at = 0; at < all.length; at += 4) if (all[at + 3] > 200 && [0, 1, 2].every(c => Math.abs(all[at + c] - want[c]) < 12)) count++; return count; }})()"
     );
     browser.eval(&script).as_u64().expect("a number")
+}
+
+/// Chooses the option with this text in a menu.
+pub(super) fn choose(browser: &mut Browser, menu: &str, name: &str) {
+    browser.eval(&format!(
+        "(() => {{ const menu = document.querySelector('{menu}'); menu.value = [...menu.options].find(option => option.text === '{name}').value; \
+         menu.dispatchEvent(new Event('change')); }})()"
+    ));
+    browser.settle();
 }
 
 #[track_caller]
@@ -89,7 +98,7 @@ fn a_valid_run_that_proves_little_is_not_praised() {
     assert_eq!(browser.text("#verdict"), "UNPROVEN");
     let headline = browser.text("#headline");
     assert!(
-        headline.contains("No anomalies found, but most `generate` operations did not succeed"),
+        headline.contains("No anomalies found, but most generate operations did not succeed"),
         "{headline}"
     );
     no_complaints(&browser);
@@ -312,13 +321,6 @@ fn filters_leave_what_they_name() {
         status.split(' ').next().and_then(|count| count.parse().ok()).expect("a count")
     };
     let all = in_sight(&mut browser);
-    let choose = |browser: &mut Browser, menu: &str, name: &str| {
-        browser.eval(&format!(
-            "(() => {{ const menu = document.querySelector('{menu}'); menu.value = [...menu.options].find(option => option.text === '{name}').value; \
-             menu.dispatchEvent(new Event('change')); }})()"
-        ));
-        browser.settle();
-    };
     choose(&mut browser, "#filter-type", "write");
     let writes = in_sight(&mut browser);
     let journal = run.file("journal.jsonl");

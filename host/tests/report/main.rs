@@ -6,10 +6,12 @@ mod desk;
 mod files;
 mod imported;
 mod inside;
+mod marks;
 mod picture;
 mod prospects;
 mod scenarios;
 mod spread;
 mod trace;
+mod view;
 
 glomers_test_support::prepare_process!();

@@ -46,7 +46,7 @@ fn the_curve_lies_above_the_messages_and_leads_to_the_decisive_event() {
     browser.click_at(place[0].as_f64().expect("x"), place[1].as_f64().expect("y"));
     assert_eq!(browser.eval("clockAt(run.turns.time[selection.turn])"), 1500);
     let detail = browser.text("#detail");
-    assert!(detail.contains("n1 at 1.500 s") && detail.contains("n1 stopped"), "{detail}");
+    assert!(detail.contains("n1 at 1.500 s") && detail.contains("crash, disk wiped"), "{detail}");
     no_complaints(&browser);
 }
 

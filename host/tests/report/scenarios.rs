@@ -30,7 +30,7 @@ pub(super) fn replay(scenario: &str, flags: &[&str]) -> Finished {
 }
 
 /// Edits a stored file and generates the report again.
-fn edit(run: &Finished, name: &str, change: impl FnOnce(String) -> String) {
+pub(super) fn edit(run: &Finished, name: &str, change: impl FnOnce(String) -> String) {
     let (folder, before) = (run.store.path().join("latest"), run.file(name));
     let after = change(before.clone());
     assert_ne!(before, after, "{name} is unchanged");
@@ -54,7 +54,7 @@ fn visible_panes(browser: &mut Browser) -> Value {
         .eval("[...document.querySelectorAll('.pane:not([hidden])')].map(pane => pane.id.slice(5)).join(' ')")
 }
 
-fn lane_marks(browser: &mut Browser) -> Value {
+pub(super) fn lane_marks(browser: &mut Browser) -> Value {
     browser
         .eval("run.laneMarks.map(marks => marks.map(mark => `${mark.label} at ${seconds(mark.position)}`))")
 }
@@ -267,7 +267,18 @@ fn operator_actions_connection_events_and_upgrades_are_named() {
         {"at":0.3,"fault":"upgrade","nodes":["n1"]},
         {"at":0.6,"fault":"rollback","nodes":["n1"]}]}"#;
     let mut browser = opened(&replay(scenario, &["--inspect"]));
-    assert_eq!(lane_marks(&mut browser), json!([["upgrade at 0.300 s", "rollback at 0.600 s"], []]));
+    assert_eq!(
+        lane_marks(&mut browser),
+        json!([
+            [
+                "stop at 0.300 s",
+                "upgrade to g-set at 0.300 s",
+                "stop at 0.600 s",
+                "rollback to g-set at 0.600 s"
+            ],
+            []
+        ])
+    );
     let events = browser.text("#pane-events");
     for words in ["compact n2 from operator", "disconnected n1 from network", "reconnected n1 from network"] {
         assert!(events.contains(words), "{words}: {events}");

@@ -15,7 +15,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_perc
 use tiny_http::{Header, Method, Request, Server, StatusCode};
 
 use super::markup::escaped;
-use super::recording::Recording;
+use super::recording::{About, Recording};
 use super::{page, store};
 
 /// The URL prefix of stored files. It matches Jepsen's web interface.
@@ -35,8 +35,14 @@ const TEXT: &str = "text/plain; charset=utf-8";
 const POLICY: &str =
     "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'; img-src 'self' data:";
 
-const STYLE: &str = ":root{color-scheme:light dark}body{font:15px system-ui;margin:2em}\
-    td,th{padding:.2em 1.5em .2em 0;text-align:left}.INVALID,.missed,.unexpected{color:#e5484d;font-weight:bold}";
+/// Follows a served report of any release. A report does not know by itself whether a store has an index.
+const LINK_TO_INDEX: &str = "<script>document.getElementById('tools')?.prepend(Object.assign(\
+    document.createElement('a'), { href: '/', textContent: 'All runs', style: 'color: var(--focus)' }))</script>\n";
+
+const STYLE: &str = ":root{color-scheme:light dark}body{font:15px system-ui;margin:2em 4vw}\
+    td,th{padding:.2em 1.5em .2em 0;text-align:left;vertical-align:top;white-space:nowrap}\
+    td:last-child{white-space:normal;overflow-wrap:anywhere}.INVALID,.missed,.unexpected{color:#e5484d;font-weight:bold}\
+    @media(max-width:900px){tr{display:flex;flex-wrap:wrap;margin-bottom:1em}td{white-space:normal}}";
 
 type Response = tiny_http::Response<Box<dyn Read>>;
 
@@ -97,14 +103,20 @@ impl StoreServer {
         let mut runs: Vec<PathBuf> =
             folders(&self.store).iter().flat_map(|workload| folders(workload)).collect();
         runs.sort_by(|one, other| other.file_name().cmp(&one.file_name()));
-        let mut rows = String::from("<tr><th>workload<th>run<th>verdict<th>");
+        let mut rows = String::from("<tr><th>workload<th>run<th><th>subject<th>seed<th>verdict<th>reason");
         for run in &runs {
-            let (workload, verdict) = (name(run.parent().unwrap_or(run)), verdict(run));
+            let (workload, (verdict, reason)) = (name(run.parent().unwrap_or(run)), verdict(run));
             let report = has_report(run).then(|| self.link(&run.join(page::NAME), "report"));
             let (files, report) = (self.link(run, &name(run)), report.unwrap_or_default());
-            let workload = escaped(&workload);
-            let _ =
-                write!(rows, "\n<tr><td>{workload}<td>{files}<td class=\"{verdict}\">{verdict}<td>{report}");
+            let about = About::read(run).map(|about| (about.subject_on_nodes(), about.seed.to_string()));
+            let (subject, seed) = about.unwrap_or_default();
+            let [workload, subject, reason] =
+                [workload, subject, reason.unwrap_or_default()].map(|text| escaped(&text));
+            let _ = write!(
+                rows,
+                "\n<tr><td>{workload}<td>{files}<td>{report}<td>{subject}<td>{seed}\
+                 <td class=\"{verdict}\">{verdict}<td>{reason}"
+            );
         }
         html("Stored runs", &format!("<table>{rows}</table>"))
     }
@@ -119,7 +131,7 @@ impl StoreServer {
             let recording = recording.map_err(|error| io::Error::other(format!("{error:#}")))?;
             let mut report = Vec::new();
             page::write_to(&recording, &mut report)?;
-            return Ok(content(HTML, Cursor::new(report)));
+            return Ok(content(HTML, Cursor::new(report).chain(LINK_TO_INDEX.as_bytes())));
         }
         let path = self.resolve_in_store(&store::file::find(&path))?;
         if path.is_dir() {
@@ -135,7 +147,8 @@ impl StoreServer {
             Some("jepsen" | "fressian") => "application/octet-stream",
             _ => TEXT,
         };
-        Ok(content(kind, store::file::open(&path)?))
+        let link = if path.ends_with(page::NAME) { LINK_TO_INDEX } else { "" };
+        Ok(content(kind, store::file::open(&path)?.chain(link.as_bytes())))
     }
 
     /// Resolves `..` and symbolic links in `path`. Returns `NotFound` if the resolved path is outside the
@@ -192,11 +205,11 @@ fn has_report(run: &Path) -> bool {
     run.join(page::NAME).is_file() || run.join(store::TEST).is_file()
 }
 
-/// Reads a run's one-word verdict from `results.json`, or else from Maelstrom's `results.edn`.
-fn verdict(run: &Path) -> &'static str {
+/// Reads a run's one-word verdict and its reason from `results.json`, or else from Maelstrom's `results.edn`.
+fn verdict(run: &Path) -> (&'static str, Option<String>) {
     let has = |name| store::file::find(&run.join(name)).is_file();
     if has(store::RESULTS) && !has(store::TEST) {
-        return "incomplete";
+        return ("incomplete", None);
     }
     let from_json_results = || StoredVerdict::parse(&store::file::read_json(&run.join(store::RESULTS)).ok()?);
     let from_edn_results = || {
@@ -205,16 +218,18 @@ fn verdict(run: &Path) -> &'static str {
         let valid = Value::from_edn(&text).ok()?.get("valid?")?.as_bool();
         Some(Verdict::of_check(valid.map_or(Valid::Unknown, Valid::from), false))
     };
-    from_json_results()
-        .map(|stored| stored.verdict)
-        .or_else(from_edn_results)
-        .map_or("no readable results", Verdict::word)
+    match from_json_results() {
+        Some(stored) => (stored.verdict.word(), stored.reason),
+        None => (from_edn_results().map_or("no readable results", Verdict::word), None),
+    }
 }
 
 fn html(title: &str, body: &str) -> Response {
     let title = escaped(title);
-    let page =
-        format!("<!doctype html>\n<title>{title}</title><style>{STYLE}</style><h1>{title}</h1>\n{body}\n");
+    let page = format!(
+        "<!doctype html>\n<meta name=\"viewport\" content=\"width=device-width\"><title>{title}</title>\
+         <style>{STYLE}</style><h1>{title}</h1>\n{body}\n"
+    );
     content(HTML, Cursor::new(page))
 }
 

@@ -19,9 +19,9 @@ use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
+use super::marks::{self, Mark};
 use super::packing::{LEVEL, Packed, Packing, Texts};
 use super::recording::{About, Recording};
-use super::series::{self, Series};
 use super::sockets::answers::Answers;
 use super::sockets::columns::SegmentColumns;
 use super::sockets::connections::{Connection, Connections};
@@ -50,7 +50,8 @@ struct Header<'a> {
     types: &'a [String],
     reasons: &'a [String],
     functions: &'a [String],
-    faults: &'a [Span],
+    faults: Vec<&'a Span>,
+    marks: Vec<Mark<'a>>,
     /// The title that the report shows for each kind of anomaly, keyed by the anomaly's name.
     titles: BTreeMap<&'static str, &'static str>,
     /// The kinds of anomaly that mean that the system was unavailable, not that it violated a safety
@@ -60,9 +61,6 @@ struct Header<'a> {
     /// horizontal axis initially shows the order of events instead of time.
     #[serde(rename = "is-scenario")]
     is_scenario: bool,
-    /// Latency and throughput, aggregated in time windows. There is one series for each window length,
-    /// shortest first.
-    series: Vec<Series>,
     /// For several points in time, the estimated probability that the run fails in the same way if it is
     /// continued from that point with new random choices. Present only after `host why` has analysed the run.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -93,7 +91,7 @@ struct Header<'a> {
 pub fn write(recording: &Recording, out: &mut impl Write) -> io::Result<()> {
     let has_sockets = recording.messages.has_segments();
     let connections = if has_sockets { Connections::of(&recording.messages) } else { Connections::default() };
-    let ((messages, types, mut notes), (operations, more_notes, functions, series, flow)) = rayon::join(
+    let ((messages, types, mut notes), (operations, more_notes, functions, flow)) = rayon::join(
         || {
             let (mut types, mut notes) = (Names::default(), Vec::new());
             (add_messages(&recording.messages, &connections, &mut types, &mut notes), types, notes)
@@ -102,8 +100,7 @@ pub fn write(recording: &Recording, out: &mut impl Write) -> io::Result<()> {
             let (mut functions, mut notes) = (Names::default(), Vec::new());
             let mut columns = add_operations(recording, &mut functions, &mut notes);
             columns.push(("message-op", add_exchanges(recording)));
-            let series = series::at_any_zoom(&recording.history, recording.end_ns());
-            (columns, notes, functions, series, traffic(recording))
+            (columns, notes, functions, traffic(recording))
         },
     );
     notes.extend(more_notes);
@@ -124,14 +121,14 @@ pub fn write(recording: &Recording, out: &mut impl Write) -> io::Result<()> {
         types: types.all(),
         reasons: recording.messages.reasons(),
         functions: functions.all(),
-        faults: &recording.faults,
+        faults: marks::faults(recording).collect(),
+        marks: marks::of(recording),
         damage: if timeline.is_empty() { story::damage_events(recording) } else { Vec::new() },
         timeline,
         connections: &connections.all,
         is_scenario: is_scenario(&recording.about),
         unavailability: Anomaly::ALL.iter().copied().filter(|kind| kind.is_mere_unavailability()).collect(),
         titles: Anomaly::ALL.iter().map(|anomaly| (anomaly.name(), anomaly.title())).collect(),
-        series,
         flow,
         why: recording.why.as_ref(),
         notes,
@@ -342,13 +339,19 @@ fn outcome_of(kind: Option<Kind>) -> u64 {
 }
 
 fn add_logs(recording: &Recording, has_sockets: bool, notes: &mut Vec<String>) -> Packed {
-    let logs = logs::merged(&recording.about.nodes, &recording.logs, recording.about.load_began_ns);
-    let (mut node, mut time, mut level) = (Packing::default(), Packing::default(), Packing::default());
+    let logs = logs::merged(
+        &recording.about.nodes,
+        &recording.logs,
+        &recording.turns,
+        recording.about.load_began_ns,
+    );
+    let [mut node, mut time, mut turn, mut level] = std::array::from_fn(|_| Packing::default());
     let mut texts = Texts::within(logs::MAX_TEXT);
     for line in &logs.lines {
         node.push(line.node as u64);
         // Zero encodes a line without a timestamp, as in the log of a node that runs as a native process.
         time.push(line.time_ns.map_or(0, |time_ns| time_ns.saturating_add(1)));
+        turn.push(line.turn.map_or(0, |turn| turn as u64 + 1));
         let is_plain = has_sockets && line.level == Some(Level::Info);
         level.push(level_of(is_plain.then(|| logs::named_severity(&line.text)).flatten().or(line.level)));
         texts.push(&line.text);
@@ -362,6 +365,7 @@ fn add_logs(recording: &Recording, has_sockets: bool, notes: &mut Vec<String>) -
         ("log-length", texts.lengths.end()),
         ("log-node", node.end()),
         ("log-time", time.end()),
+        ("log-turn", turn.end()),
         ("log-level", level.end()),
     ]
 }

@@ -125,6 +125,7 @@ impl Imported {
             messages,
             exchanges,
             faults,
+            lifecycle: Vec::new(),
             logs,
             turns: Vec::new(),
             why: None,

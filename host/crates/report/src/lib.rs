@@ -11,6 +11,7 @@ pub mod imported;
 mod lamport;
 pub mod live;
 mod logs;
+mod marks;
 pub mod markup;
 mod packing;
 pub mod page;

@@ -2,10 +2,14 @@
 
 use std::borrow::Cow;
 
+use glomers_simulator::inspection::turns::Turn;
 use glomers_simulator::log::{self, Entry, Level, Log};
 
 /// The maximum total size of the merged log in bytes. Later lines are omitted.
 pub const MAX_TEXT: usize = 16 << 20;
+
+/// The resolution of the times in a log.
+const NS_PER_MS: u64 = 1_000_000;
 
 /// A line of a node's log.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -14,6 +18,9 @@ pub struct Line<'a> {
     pub time_ns: Option<u64>,
     /// The index of the node in the cluster.
     pub node: usize,
+    /// The index of the turn that wrote the line. For a timer without a recorded turn, it is the node's
+    /// previous turn, which left the same state.
+    pub turn: Option<usize>,
     /// The log level, if the line has one.
     pub level: Option<Level>,
     /// The text to display.
@@ -29,27 +36,44 @@ pub struct Merged<'a> {
     pub omitted: usize,
 }
 
+/// Where a line stands in the run.
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+struct Place {
+    time_ns: u64,
+    turn: Option<usize>,
+}
+
 /// Merges the nodes' logs in chronological order. Timestamps in `logs` count from the start of the client
 /// load. `load_began_ns` is added to them, so that the merged lines count from the start of the run.
-pub fn merged<'a>(nodes: &'a [String], logs: &'a [Log], load_began_ns: u64) -> Merged<'a> {
-    let mut entries: Vec<(i64, usize, Entry<'a>)> = Vec::new();
+pub fn merged<'a>(nodes: &'a [String], logs: &'a [Log], turns: &[Turn], load_began_ns: u64) -> Merged<'a> {
+    let mut entries: Vec<(Place, usize, Entry<'a>)> = Vec::new();
     for (node, (name, log)) in nodes.iter().zip(logs).enumerate() {
-        let mut latest_ns = i64::MIN;
-        for entry in log.entries(name) {
+        let mut own = turns.iter().enumerate().filter(|(_, turn)| turn.node == node).peekable();
+        let mut place = Place::default();
+        for (number, entry) in log.entries(name).enumerate() {
             if let Entry::Line(line) = &entry {
-                latest_ns = line.time_ns;
+                let cut_ns = load_began_ns.saturating_add_signed(line.time_ns);
+                // The line's time is cut to a millisecond, in which the node may have had many turns. If they
+                // lack `logged`, the last one is taken.
+                let precedes = |(_, turn): &(usize, &Turn)| {
+                    turn.logged <= number && turn.time_ns < cut_ns.saturating_add(NS_PER_MS)
+                };
+                while let Some((turn, _)) = own.next_if(precedes) {
+                    place.turn = Some(turn);
+                }
+                place.time_ns = place.turn.map_or(0, |turn| turns[turn].time_ns).max(cut_ns);
             }
-            entries.push((latest_ns, node, entry));
+            entries.push((place, node, entry));
         }
     }
-    entries.sort_by_key(|(time_ns, ..)| *time_ns);
+    entries.sort_by_key(|(place, ..)| *place);
     let total = entries.len();
     let mut remaining_bytes = MAX_TEXT;
     let fits = |line: &Line<'_>| {
         remaining_bytes = remaining_bytes.saturating_sub(line.text.len());
         remaining_bytes > 0
     };
-    let lines = entries.into_iter().map(|(_, node, entry)| Line::of(node, entry, load_began_ns));
+    let lines = entries.into_iter().map(|(place, node, entry)| Line::of(node, entry, place));
     let lines: Vec<Line<'a>> = lines.take_while(fits).collect();
     Merged { omitted: total - lines.len(), lines }
 }
@@ -73,18 +97,13 @@ pub fn named_severity(text: &str) -> Option<Level> {
 }
 
 impl<'a> Line<'a> {
-    fn of(node: usize, entry: Entry<'a>, load_began_ns: u64) -> Line<'a> {
+    fn of(node: usize, entry: Entry<'a>, Place { time_ns, turn }: Place) -> Line<'a> {
         let line = match entry {
             Entry::Line(line) => line,
-            Entry::Text(text) => return Line { time_ns: None, node, level: None, text: text.into() },
+            Entry::Text(text) => return Line { time_ns: None, node, turn, level: None, text: text.into() },
         };
         let text = format!("{} {}: {}", line.level.name(), line.origin.name(), line.text);
-        Line {
-            time_ns: Some(load_began_ns.saturating_add_signed(line.time_ns)),
-            node,
-            level: Some(line.level),
-            text: text.into(),
-        }
+        Line { time_ns: Some(time_ns), node, turn, level: Some(line.level), text: text.into() }
     }
 }
 
@@ -100,7 +119,7 @@ mod tests {
             "0.200 s n2 WARN host: b\n",
         ];
         let logs = logs.map(|log| Log::Text(log.to_owned()));
-        let merged = merged(&nodes, &logs, 500);
+        let merged = merged(&nodes, &logs, &[], 500);
         let actual: Vec<_> =
             merged.lines.iter().map(|line| (line.node, line.time_ns, line.level, &*line.text)).collect();
         let expected = [

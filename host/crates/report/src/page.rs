@@ -4,8 +4,6 @@ use std::fs::File;
 use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
 
-use glomers_simulator::nemesis::TABLE;
-
 use super::markup::escaped;
 use super::recording::Recording;
 use super::{columns, lamport, plots};
@@ -22,12 +20,14 @@ const SCRIPT: &[&str] = &[
     include_str!("html/turns.js"),
     include_str!("html/causes.js"),
     include_str!("html/view.js"),
+    include_str!("html/filter.js"),
     include_str!("html/order.js"),
     include_str!("html/axis.js"),
     include_str!("html/bodies.js"),
     include_str!("html/idle.js"),
     include_str!("html/labels.js"),
     include_str!("html/lanes.js"),
+    include_str!("html/faults.js"),
     include_str!("html/messages.js"),
     include_str!("html/connections.js"),
     include_str!("html/connection-pane.js"),
@@ -37,6 +37,7 @@ const SCRIPT: &[&str] = &[
     include_str!("html/fields.js"),
     include_str!("html/state.js"),
     include_str!("html/steps.js"),
+    include_str!("html/series.js"),
     include_str!("html/charts.js"),
     include_str!("html/prospects.js"),
     include_str!("html/logs.js"),
@@ -50,6 +51,8 @@ const SCRIPT: &[&str] = &[
     include_str!("html/spread.js"),
     include_str!("html/links.js"),
     include_str!("html/search.js"),
+    include_str!("html/address.js"),
+    include_str!("html/focus.js"),
     include_str!("html/main.js"),
 ];
 
@@ -111,13 +114,5 @@ const PARTS: [(&str, Render); 4] = [
     ("{title}", |recording, out| out.write_all(escaped(&recording.about.workload).as_bytes())),
     ("/*style*/", |_, out| out.write_all(STYLE.as_bytes())),
     ("{data}", |recording, mut out| columns::write(recording, &mut out)),
-    ("/*script*/", |_, out| write_script(out)),
+    ("/*script*/", |_, out| SCRIPT.iter().try_for_each(|part| out.write_all(part.as_bytes()))),
 ];
-
-/// Writes the report's JavaScript, replacing the placeholder `/*crashes*/` with a JSON list of
-/// `[name, label]` pairs. The list has one pair for each kind of fault that crashes a node.
-fn write_script(out: &mut dyn Write) -> io::Result<()> {
-    let crashes: Vec<_> = TABLE.iter().filter_map(|row| Some((row.name, row.crash_label?))).collect();
-    let crashes = serde_json::to_string(&crashes)?;
-    SCRIPT.iter().try_for_each(|part| out.write_all(part.replace("/*crashes*/", &crashes).as_bytes()))
-}

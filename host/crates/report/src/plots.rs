@@ -8,6 +8,7 @@ use glomers_checker::history::{History, Kind, Outline};
 use glomers_simulator::nemesis::Span;
 use plotters::prelude::*;
 
+use super::marks;
 use super::markup::xml_characters;
 use super::recording::Recording;
 use super::series::{self, Series, length_for};
@@ -169,8 +170,7 @@ fn downsample(samples: impl Iterator<Item = Sample>, recording: &Recording, y_ma
 /// Computes latency and throughput over about 40 time windows.
 fn series(recording: &Recording) -> Series {
     let end_ns = recording.end_ns();
-    let mut series = series::series(&recording.history, end_ns, [length_for(end_ns, 40)]);
-    series.remove(0)
+    series::series(&recording.history, end_ns, length_for(end_ns, 40))
 }
 
 fn middle_s(series: &Series, window: u64) -> f64 {
@@ -183,7 +183,7 @@ fn fault_intervals(recording: &Recording) -> Vec<(f64, f64)> {
         let to = fault.to_ns.map_or(end, |to_ns| to_ns as f64 / 1e9).min(end);
         (fault.from_ns as f64 / 1e9, to)
     };
-    recording.faults.iter().map(span).filter(|(from, to)| to > from).collect()
+    marks::faults(recording).map(span).filter(|(from, to)| to > from).collect()
 }
 
 fn end_s(recording: &Recording) -> f64 {

@@ -11,12 +11,14 @@ use glomers_checker::input::{decoded, memory};
 use glomers_simulator::Run;
 use glomers_simulator::inspection::turns::{Cause, Turn};
 use glomers_simulator::journal::{Journal, MessageId};
+use glomers_simulator::lifecycle::Change;
 use glomers_simulator::log::Log;
 use glomers_simulator::nemesis::Span;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
 use super::counted::Counted;
+use super::findings::counted;
 use super::spans::{Exchanges, SpansFile};
 use super::store;
 use super::why::Why;
@@ -59,6 +61,17 @@ impl About {
         self.ended_ns.saturating_sub(self.load_began_ns)
     }
 
+    /// Reads `test.json` from the folder of a run.
+    pub fn read(folder: &Path) -> Result<About> {
+        serde_json::from_str(&read_json(folder, store::TEST)?)
+            .with_context(|| read_error(folder, store::TEST))
+    }
+
+    /// The code under test and the size of its cluster, as lists of runs show them.
+    pub fn subject_on_nodes(&self) -> String {
+        format!("{} on {}", self.subject, counted(self.nodes.len(), "node"))
+    }
+
     /// Writes `test.json` into the folder of a run.
     pub fn write(&self, folder: &Path) -> Result<()> {
         let path = folder.join(store::TEST);
@@ -81,6 +94,8 @@ pub struct Recording {
     pub exchanges: Exchanges,
     /// The injected faults, ordered by start time.
     pub faults: Vec<Span>,
+    /// The nodes' crashes, restarts and outcomes of swaps, in order.
+    pub lifecycle: Vec<Change>,
     /// The log of each node, in the order of `about.nodes`.
     pub logs: Vec<Log>,
     /// The events that nodes handled, such as messages and timers, each with the resulting state change.
@@ -94,7 +109,7 @@ pub struct Recording {
 impl Recording {
     /// Builds the report data for a run that has just ended. `results` is the text of its `results.json`.
     pub fn of(about: About, run: Run, results: String) -> Recording {
-        let Run { history, journal, exchanges, faults, logs, turns, .. } = run;
+        let Run { history, journal, exchanges, faults, lifecycle, logs, turns, .. } = run;
         Recording {
             about,
             results,
@@ -102,6 +117,7 @@ impl Recording {
             messages: journal,
             exchanges: Exchanges(exchanges),
             faults,
+            lifecycle,
             logs,
             turns,
             why: None,
@@ -110,8 +126,7 @@ impl Recording {
 
     /// Reads the run stored in `folder`. The error names the file that is missing or damaged.
     pub fn read(folder: &Path) -> Result<Recording> {
-        let about = read_json(folder, store::TEST)?;
-        let about: About = serde_json::from_str(&about).with_context(|| read_error(folder, store::TEST))?;
+        let about = About::read(folder)?;
         if about.concurrency == 0 || about.nodes.is_empty() {
             return Err(anyhow!("expected at least one client and one node"))
                 .context(read_error(folder, store::TEST));
@@ -120,13 +135,16 @@ impl Recording {
         let counted = Counted::of(&results).with_context(|| read_error(folder, store::RESULTS))?;
         let (history, mut messages) = (read_history(folder)?, read_journal(folder)?);
         counted.compare(history.completed().count(), messages.len())?;
-        let SpansFile { faults, exchanges, notes } = read_spans(folder, &history, &messages)?;
+        let SpansFile { faults, exchanges, notes, lifecycle } =
+            read_spans(folder, &about, &history, &messages)?;
         messages.notes = notes.into_owned();
         let logs = about.nodes.iter().map(|node| read_log(folder, node));
         let (faults, logs) = (faults.into_owned(), logs.collect::<Result<_>>()?);
         let turns = read_turns(folder, about.nodes.len(), messages.len())?;
         let why = Why::read(folder)?;
-        Ok(Recording { about, results, history, messages, exchanges, faults, logs, turns, why })
+        let lifecycle =
+            lifecycle.map_or_else(|| store::lifecycle::infer(&about, &faults, &results), Vec::from);
+        Ok(Recording { about, results, history, messages, exchanges, faults, lifecycle, logs, turns, why })
     }
 
     /// The end of the report's time axis, in nanoseconds since the client load began. It is at least one
@@ -138,7 +156,12 @@ impl Recording {
 
 /// Reads and validates `spans.json`, which holds the fault intervals and the client operation of each
 /// message. Returns empty data if the file is missing, as in runs that older versions stored.
-fn read_spans(folder: &Path, history: &History, messages: &Journal) -> Result<SpansFile<'static>> {
+fn read_spans(
+    folder: &Path,
+    about: &About,
+    history: &History,
+    messages: &Journal,
+) -> Result<SpansFile<'static>> {
     let name = store::SPANS;
     if !store::file::find(&folder.join(name)).exists() {
         return Ok(SpansFile::default());
@@ -160,6 +183,9 @@ fn read_spans(folder: &Path, history: &History, messages: &Journal) -> Result<Sp
             "{}: message {message} does not exist",
             read_error(folder, name)
         );
+    }
+    for Change { node, .. } in spans.lifecycle.iter().flat_map(|changes| changes.iter()) {
+        ensure!(*node < about.nodes.len(), "{}: node {node} does not exist", read_error(folder, name));
     }
     Ok(spans)
 }

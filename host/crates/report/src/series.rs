@@ -1,17 +1,14 @@
-//! Aggregates latency and throughput in time windows. The SVG plots use one window length. The HTML report
-//! gets several lengths, and chooses one by its zoom level.
+//! Aggregates latency and throughput in time windows, for the SVG plots.
 
 use glomers_checker::checker::quantiles::quantile;
 use glomers_checker::history::{History, Kind, Process};
-use serde::{Serialize, Serializer};
 
 /// The quantiles of latency that are drawn.
 pub const QUANTILES: [f64; 4] = [0.5, 0.95, 0.99, 1.0];
 
 /// Latency and throughput of client operations, in consecutive time windows of equal length. Window 0 begins
 /// when the client load starts.
-#[derive(Debug, Serialize)]
-#[serde(rename_all = "kebab-case")]
+#[derive(Debug)]
 pub struct Series {
     /// The length of each time window in nanoseconds.
     pub length_ns: u64,
@@ -23,20 +20,15 @@ pub struct Series {
 }
 
 /// The number of operations with a given name and outcome that completed in each time window.
-#[derive(Debug, Serialize)]
+#[derive(Debug)]
 pub struct Completions {
     /// The operation's name.
     pub f: String,
     /// The outcome of these operations: ok, fail or info.
-    #[serde(serialize_with = "as_name")]
     pub outcome: Kind,
     /// Pairs of a time window's number and the number of operations that completed in it. Empty windows are
     /// omitted.
     pub counts: Vec<(u64, usize)>,
-}
-
-fn as_name<S: Serializer>(outcome: &Kind, serializer: S) -> Result<S::Ok, S::Error> {
-    serializer.serialize_str(outcome.as_str())
 }
 
 /// Accumulates a [`Series`], one window at a time.
@@ -94,43 +86,25 @@ impl SeriesBuilder {
     }
 }
 
-/// Computes a latency and throughput series for each time window length in `lengths_ns`. `end_ns` is the end
+/// Computes a latency and throughput series in time windows of `length_ns`. `end_ns` is the end
 /// of the history, in nanoseconds since the client load began. To tolerate damaged files, timestamps are
 /// clamped so that they never decrease or exceed `end_ns`.
-pub fn series(history: &History, end_ns: u64, lengths_ns: impl IntoIterator<Item = u64>) -> Vec<Series> {
-    let mut all: Vec<SeriesBuilder> = lengths_ns.into_iter().map(SeriesBuilder::of).collect();
+pub fn series(history: &History, end_ns: u64, length_ns: u64) -> Series {
+    let mut windows = SeriesBuilder::of(length_ns);
     let mut now_ns = 0;
     for op in history.outlines().filter(|op| op.process != Process::Nemesis) {
         now_ns = op.time_ns.min(end_ns).max(now_ns);
         if op.kind != Kind::Invoke {
-            all.iter_mut().for_each(|windows| windows.add_completion(now_ns, op.f, op.kind));
+            windows.add_completion(now_ns, op.f, op.kind);
             continue;
         }
         let end = history.partner(op.index).and_then(|index| history.outline(index));
         if let Some(end) = end.filter(|end| end.kind == Kind::Ok) {
             let latency_ns = end.time_ns.saturating_sub(op.time_ns);
-            all.iter_mut().for_each(|windows| windows.add_latency(now_ns, latency_ns));
+            windows.add_latency(now_ns, latency_ns);
         }
     }
-    all.into_iter().map(SeriesBuilder::end).collect()
-}
-
-/// Computes a latency and throughput series for each zoom level of the HTML report, shortest time window
-/// first. The shortest window length depends on the number of operations, because a window with only a few
-/// operations gives meaningless statistics.
-pub fn at_any_zoom(history: &History, end_ns: u64) -> Vec<Series> {
-    const OPS_PER_FINEST_WINDOW: usize = 32;
-    /// The lower bound for `most_windows`, the limit on the number of time windows in a series. It keeps the
-    /// charts detailed for runs with few operations.
-    const FINEST_WINDOWS: u64 = 240;
-    /// Series with ever longer time windows are generated until one has fewer windows than this.
-    const COARSEST_WINDOWS: u64 = 16;
-    let most_windows =
-        (history.completed().count() / OPS_PER_FINEST_WINDOW).max(FINEST_WINDOWS as usize) as u64;
-    let mut lengths: Vec<u64> = lengths().filter(|length_ns| end_ns / length_ns < most_windows).collect();
-    let longest = lengths.iter().position(|length_ns| end_ns / length_ns < COARSEST_WINDOWS);
-    lengths.truncate(longest.map_or(lengths.len(), |longest| longest + 1));
-    series(history, end_ns, lengths)
+    windows.end()
 }
 
 /// Returns the shortest window length that divides a duration of `end_ns` into at most `most_windows`
@@ -162,7 +136,7 @@ mod tests {
             "0 ok add 1",
         ]);
         let ms = 1_000_000;
-        let series = &series(&history, 6 * ms, [2 * ms])[0];
+        let series = series(&history, 6 * ms, 2 * ms);
         assert_eq!(series.latencies, [(0, [2 * ms; 4]), (1, [2 * ms; 4])]);
         let actual: Vec<_> =
             series.completions.iter().map(|it| (&*it.f, it.outcome, &it.counts[..])).collect();
@@ -179,13 +153,5 @@ mod tests {
         assert_eq!(length_for(20_000_000_000, 40), 500_000_000);
         assert_eq!(length_for(21_000_000_000, 40), 1_000_000_000);
         assert_eq!((length_for(0, 40), length_for(u64::MAX, 40)), (1, 500_000_000_000_000_000));
-    }
-
-    #[test]
-    fn a_page_has_few_windows_for_a_few_operations() {
-        let history = written(&["0 invoke read null", "0 ok read 1"]);
-        let all = at_any_zoom(&history, 20_000_000_000);
-        let lengths: Vec<_> = all.iter().map(|series| series.length_ns / 1_000_000).collect();
-        assert_eq!(lengths, [100, 200, 500, 1000, 2000]);
     }
 }

@@ -1,5 +1,5 @@
-//! Defines `spans.json`, which stores the duration of each fault and the client operation that each message
-//! belongs to. Neither the operation history nor the message journal has this information.
+//! Defines `spans.json`, which stores the duration of each fault, the nodes' lifecycle, and the client
+//! operation that each message belongs to. Neither the history nor the message journal has this information.
 
 use std::borrow::Cow;
 use std::mem;
@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use glomers_simulator::Run;
 use glomers_simulator::journal::{MessageId, Note};
+use glomers_simulator::lifecycle::Change;
 use glomers_simulator::nemesis::Span;
 use serde::ser::SerializeStruct;
 use serde::{Deserialize, Serialize, Serializer};
@@ -29,12 +30,16 @@ pub(super) struct SpansFile<'r> {
     pub exchanges: Exchanges,
     #[serde(default, skip_serializing_if = "<[Note]>::is_empty")]
     pub notes: Cow<'r, [Note]>,
+    /// `None` in a run of a release that did not record it.
+    pub lifecycle: Option<Cow<'r, [Change]>>,
 }
 
 impl<'r> From<&'r Run> for SpansFile<'r> {
     fn from(run: &'r Run) -> SpansFile<'r> {
         let Spans { faults, exchanges } = run.into();
-        SpansFile { faults, exchanges, notes: Cow::Borrowed(&run.journal.notes) }
+        let (notes, lifecycle) =
+            (Cow::Borrowed(&run.journal.notes[..]), Some(Cow::Borrowed(&run.lifecycle[..])));
+        SpansFile { faults, exchanges, notes, lifecycle }
     }
 }
 

@@ -4,6 +4,7 @@ pub mod components;
 pub mod edn;
 pub mod elle;
 pub mod file;
+pub(crate) mod lifecycle;
 
 use std::fs;
 use std::io::{self, Write};
@@ -40,6 +41,9 @@ pub const JOURNAL: &str = "journal.jsonl";
 ///
 /// The two delta-encoded lists in `exchanges` are parallel. They map each message ID to the history index of
 /// the invocation of the message's client operation.
+///
+/// The list `lifecycle` has a [`Change`](glomers_simulator::lifecycle::Change) for each crash, restart and
+/// outcome of a swap.
 pub const SPANS: &str = "spans.json";
 
 /// The file with node events and state changes, one [`Turn`](glomers_simulator::inspection::turns::Turn) per

@@ -17,10 +17,10 @@ use glomers_simulator::network::{DropReason, NETWORK};
 use glomers_simulator::operator::OPERATOR;
 use serde::Serialize;
 
-use super::payload;
 use super::recording::Recording;
 use super::sockets::Addressed;
 use super::sockets::answers::Answers;
+use super::{marks, payload};
 use crate::participants::is_client;
 
 /// The maximum total number of client operations, injected faults and node failures in a "short" run. By
@@ -267,8 +267,16 @@ pub(super) fn damage_events(recording: &Recording) -> Vec<Event> {
 
 /// The operations, faults and failures of a run, in order of time.
 fn main_events(recording: &Recording) -> Vec<Event> {
-    let faults =
-        recording.faults.iter().filter_map(|fault| Some(Event::new(fault.from_ns, &describe_fault(fault)?)));
+    let since_load = |time_ns: u64| time_ns.saturating_sub(recording.about.load_began_ns);
+    let outcomes: Vec<_> = marks::of(recording).into_iter().filter(marks::Mark::is_outcome_of_swap).collect();
+    let instants: BTreeSet<u64> = outcomes.iter().map(|mark| since_load(mark.time_ns)).collect();
+    // The outcome replaces a request for a swap, unless the request had to wait.
+    let is_replaced = |fault: &Span| marks::is_swap_request(fault) && instants.contains(&fault.from_ns);
+    let faults = recording.faults.iter().filter(|fault| !is_replaced(fault));
+    let faults = faults.filter_map(|fault| Some(Event::new(fault.from_ns, &describe_fault(fault)?)));
+    let faults = faults.chain(outcomes.iter().map(|mark| {
+        Event::new(since_load(mark.time_ns), &format!("{}: {}", recording.about.nodes[mark.node], mark.label))
+    }));
     let answers = Answers::of(recording);
     let operation = |op: &Op| Event {
         op: Some(op.index),
@@ -389,12 +397,12 @@ fn describe_fault(fault: &Span) -> Option<String> {
         return (row.timeline)(&Phrases { nodes, until, restart, losses, cut, effects });
     }
     Some(match fault.family.as_str() {
-        "swap" | "finish-swap" => format!("swap of {nodes} to another plugin version"),
+        "swap" | "finish-swap" => format!("request to swap {nodes} to another plugin version"),
         "operator" => {
             let (_, action) = effects(&fault.effect)?.into_iter().next()?;
             format!("the operator requests `{action}` for {nodes}")
         }
-        "swap-to" => format!("swap of {nodes} to {}", effects(&fault.effect)?.first()?.1),
+        "swap-to" => format!("request to swap {nodes} to {}", effects(&fault.effect)?.first()?.1),
         "request" => {
             format!("request to {nodes} outside the workload: {}", effects(&fault.effect)?.first()?.1)
         }
@@ -547,7 +555,7 @@ mod tests {
         assert_eq!(describe_fault(&dead).unwrap(), "crash of n1, n2, restart at 2.000 s");
         let at_once = |family| Span { to_ns: Some(1_500_000_000), ..span(family, &["n1"], "null") };
         assert_eq!(describe_fault(&at_once("kill")).unwrap(), "crash of n1, immediate restart");
-        assert_eq!(describe_fault(&at_once("swap")).unwrap(), "swap of n1 to another plugin version");
+        assert_eq!(describe_fault(&at_once("swap")).unwrap(), "request to swap n1 to another plugin version");
         for family in ["kill-process", "reset", "bit-flip", "truncate"] {
             assert!(
                 describe_fault(&span(family, &["n1"], "null")).is_some_and(|text| text.contains("of n1")),

@@ -31,12 +31,19 @@ function readFinding({ kind, which, text, 'op-index': index, 'time-ns': time, in
   parts.push(...nodes.slice(0, MOST_NODES).map(({ node, 'time-ns': time }) => ({ role: node, get time() { return positionOfNode(node, time / 1e6, messages[0]); } })));
   parts.forEach((part, n) => { part.number = n + 1; });
   return {
-    kind, title: run.titles[kind] ?? (isWarning ? 'Warning' : 'Violation'), text, isWarning, parts, details, evidence: evidence && evidenceAt(evidence),
+    kind, title: titleOfSwapWarning(kind, which, nodes) ?? run.titles[kind] ?? (isWarning ? 'Warning' : 'Violation'), text, isWarning, parts, details, evidence: evidence && evidenceAt(evidence),
     // The messages of a finding about missing replies are the chain of unanswered requests.
     isHang: messages.length > 0 && (which === 'hang' || kind === 'no-progress' || run.unavailability.includes(kind)),
     row: ops.rowOf.get(index), rows: [...new Set(parts.flatMap(part => part.row ?? []))], messages: messages.filter(m => m < run.messages.count),
     get time() { return time !== undefined ? positionAt(time / 1e6, 'last') : parts.at(-1)?.time ?? null; },
   };
+}
+
+// These two warnings share their kinds with other findings.
+function titleOfSwapWarning(kind, which, [first]) {
+  if (which === 'unsavable-state') return 'State that a swap cannot keep';
+  const isItsSwap = mark => mark.kind === 'swap' && run.about.nodes[mark.node] === first.node && Math.abs(mark.ms - first['time-ns'] / 1e6) < INSTANT;
+  return kind === 'nothing-judged' && first && run.marks.some(isItsSwap) ? 'Swap with a warning' : undefined;
 }
 
 // Where a node was at a time: at its handling of a message, or else at its last event of that instant.
@@ -56,7 +63,7 @@ function showAnomalies() {
   if (!findings.length) list.append(make('p', { class: 'none' }, 'None found.'));
   findings.forEach((finding, n) => {
     finding.card = make('article', { class: `finding${finding.isWarning ? ' warning' : ''}`, 'data-finding': n },
-      make('button', { type: 'button', onclick: () => showFinding(n), 'aria-expanded': 'false' }, make('span', { class: 'kind' }, `${finding.isUnjudged ? 'Not checked: ' : ''}${finding.title}`), make('span', { class: 'text' }, finding.text)),
+      make('button', { type: 'button', onclick: () => showFinding(n), 'aria-expanded': 'false' }, make('span', { class: 'kind' }, `${finding.isUnjudged ? 'Not checked: ' : ''}${finding.title}`), make('span', { class: 'text' }, ...withCode(finding.text))),
       make('div', { class: 'more' }, ...explanation(finding)));
     list.append(finding.card);
   });

@@ -1,14 +1,22 @@
 // Above the panes: the whole run with the part that is shown, the faults and the moments of a finding, and the ticks of
 // time. In every pane: the faults as bands and those moments as lines.
 
-// The faults as they come with the data, each family in a lane of its own.
+// The faults, and then the outcomes of swaps. Each family has a lane of its own.
 function readFaults() {
-  const families = [...new Set(run.faults.map(fault => fault.family))];
-  run.bands = run.faults.map(({ family, from, to: until, nodes, effect }) => {
+  const faults = run.faults.map(({ family, from, to: until, nodes, effect }, id) => {
     // A reset takes no time, whenever the schedule ends it.
-    const to = family === 'reset' ? from : until, lane = families.indexOf(family), isMoment = to === from;
-    return { family, effect: JSON.parse(effect), lane, isMoment, colour: 'fault-' + 'abcd'[lane % 4], from: positionAt(from / 1e6), to: to === null ? run.end : positionAt(to / 1e6), nodes: new Set(nodes) };
+    const to = family === 'reset' ? from : until;
+    return { id, family, effect: JSON.parse(effect), isMoment: to === from, isEndless: to === null, from: positionAt(from / 1e6), to: to === null ? run.end : positionAt(to / 1e6), nodes: new Set(nodes) };
   });
+  if (axis.isOrder) faults.forEach(fitBandToMarks);
+  const swaps = run.marks.filter(({ kind }) => !['kill', 'death', 'restart'].includes(kind)).map(mark =>
+    ({ mark, family: MARK_LOOKS[mark.kind][2], colour: MARK_LOOKS[mark.kind][1], isMoment: true, from: mark.position, to: mark.position, nodes: new Set([run.about.nodes[mark.node]]) }));
+  run.bands = [...faults, ...swaps];
+  const families = [...new Set(run.bands.map(band => band.family))];
+  for (const band of run.bands) {
+    band.lane = families.indexOf(band.family);
+    band.colour ??= 'fault-' + 'abcd'[band.lane % 4];
+  }
   run.faultLanes = families.length;
 }
 
@@ -16,7 +24,7 @@ function paintBands(context, { x, width, height }) {
   for (const band of run.bands) {
     if (band.to < view.from || band.from > view.to) continue;
     const left = Math.max(LEFT, x(band.from)), right = Math.min(width - RIGHT, Math.max(x(band.to), left + 1));
-    context.globalAlpha = band.isMoment ? 0.8 : 0.06;
+    context.globalAlpha = band.from === band.to ? 0.5 : selection?.kind === 'fault' && selection.id === band.id ? 0.16 : 0.06;
     context.fillStyle = colours[band.colour];
     context.fillRect(left, 0, right - left, height);
   }
@@ -34,7 +42,7 @@ function paintMarks(context, { x, width, height }) {
   };
   context.lineWidth = 1;
   for (const mark of marks) line(mark.time, colours.mark, [4, 3]);
-  if (selection?.turn !== undefined) line(run.turns.time[selection.turn], colours.focus, []);
+  if (selection?.turn !== undefined || selection?.kind === 'mark') line(positionOfSelection(), colours.focus, []);
 }
 
 // The panes that are not about a stretch of time to select from.
@@ -136,18 +144,16 @@ function makeAxis() {
     context.textAlign = 'right'; context.fillStyle = colours.muted; context.font = `11px ${colours.sans}`;
     context.fillText(axis.isOrder ? 'event order' : run.hasTimes ? 'time' : 'index', LEFT - 10, y - 1);
   });
-  strip.canvas.addEventListener('wheel', event => wheel(event, strip.area.time(event.offsetX)), { passive: false });
   // A label may be cut; the whole of it is under the pointer.
-  strip.canvas.addEventListener('pointermove', event => {
-    const time = strip.area.time(event.offsetX), lane = event.offsetY / FAULT_LANE | 0, slack = 2 * strip.area.perPixel;
-    const band = event.offsetX >= LEFT && run.bands.find(band => band.lane === lane && band.from <= time + slack && band.to >= time - slack);
-    if (band) showTip(event, [band.family, band.isMoment ? `at ${seconds(band.from)}` : `from ${seconds(band.from)} to ${seconds(band.to)}`, aboutBand(band)]); else hideTip();
-  });
-  strip.canvas.addEventListener('pointerleave', hideTip);
+  const under = (x, y, { time, perPixel }) => {
+    const band = run.bands.find(band => band.lane === (y / FAULT_LANE | 0) && band.from <= time(x) + 3 * perPixel && band.to >= time(x) - 3 * perPixel);
+    return band ? incidentOfBand(band) : null;
+  };
+  handle(strip.canvas, Object.assign(strip, { name: 'faults', under, about: tellIncident, step: stepIncident }));
 }
 
 function* timeTicks({ width }) {
-  const step = Math.max(run.hasTimes ? 0 : 1, niceStep(view.to - view.from, (width - LEFT - RIGHT) / 90));
+  const step = Math.max(run.hasTimes ? 0 : 1, niceStep(view.to - view.from, Math.max(4, (width - LEFT - RIGHT) / 90)));
   for (let time = Math.ceil(view.from / step) * step; time <= view.to; time += step) yield [time, tick(time, step)];
 }
 
@@ -192,23 +198,28 @@ function aboutCut(refused) {
 }
 
 function paintFaultLabels(context, { x, width }) {
-  const names = new Map(), nextOfLane = new Map();
-  for (const band of run.bands.toReversed()) {
-    const y = band.lane * FAULT_LANE + 2;
-    names.set(band.family, y);
-    if (band.to < view.from || band.from > view.to) continue;
-    const left = Math.max(LEFT, x(band.from)), right = Math.min(width - RIGHT, Math.max(x(band.to), left + 2));
-    // A label may extend past its band, up to the next one.
-    const room = (nextOfLane.get(band.lane) ?? width - RIGHT) - left;
-    nextOfLane.set(band.lane, left);
-    context.fillStyle = colours[band.colour];
-    context.globalAlpha = 0.25; context.fillRect(left, y, right - left, FAULT_LANE - 3);
-    context.globalAlpha = 1; context.fillRect(left, y, 2, FAULT_LANE - 3);
-    const label = clipped(aboutBand(band), Math.max(0, (room - 8) / 6.4 | 0));
-    if (label.length > 1) { context.fillStyle = colours.ink; context.textAlign = 'left'; context.fillText(label, left + 6, y + (FAULT_LANE - 3) / 2 + 0.5); }
+  const leftOf = band => Math.max(LEFT, x(band.from));
+  for (const [lane, bands] of Map.groupBy(run.bands, band => band.lane)) {
+    const y = lane * FAULT_LANE + 2, middle = y + (FAULT_LANE - 3) / 2 + 0.5, groups = [];
+    context.fillStyle = colours[bands[0].colour];
+    for (const band of bands.filter(band => band.to >= view.from && band.from <= view.to)) {
+      const left = leftOf(band), right = Math.min(width - RIGHT, Math.max(x(band.to), left + 2));
+      context.globalAlpha = 0.25; context.fillRect(left, y, right - left, FAULT_LANE - 3);
+      context.globalAlpha = 1; context.fillRect(left, y, 2, FAULT_LANE - 3);
+      // Bands that begin at one place share a label.
+      if (groups.length && left - leftOf(groups.at(-1)[0]) < 4) groups.at(-1).push(band); else groups.push([band]);
+    }
+    context.fillStyle = colours.ink; context.textAlign = 'left';
+    groups.forEach((group, n) => {
+      // A label may extend past its band, up to the next one.
+      const left = leftOf(group[0]), room = (groups[n + 1] ? leftOf(groups[n + 1][0]) : width - RIGHT) - left;
+      const [victims, plugins] = [group.map(aboutBand), group.flatMap(band => band.mark?.plugin ?? [])].map(all => [...new Set(all)].join(', '));
+      const most = Math.max(0, (room - 8) / 6.4 | 0), label = clipped(plugins && victims.length + 6 < most ? `${victims} → ${plugins}` : victims, most);
+      if (label.length > 2 || (label && !label.endsWith('…'))) context.fillText(label, left + 6, middle);
+    });
+    context.textAlign = 'right';
+    context.fillText(clipped(bands[0].family, 16), LEFT - 10, middle);
   }
-  context.textAlign = 'right';
-  for (const [family, y] of names) { context.fillStyle = colours.ink; context.fillText(clipped(family, 16), LEFT - 10, y + (FAULT_LANE - 3) / 2); }
 }
 
 const PIN = 19;

@@ -2,7 +2,6 @@
 // zoom. And the distribution of stable latencies.
 
 const TYPES_SHOWN = 6;
-const QUANTILES = ['median', 'p95', 'p99', 'max'];
 
 function makeCharts() {
   const shapes = run.functions.map((f, n) => `${f} ${'●■▲◆+'[n % 5]}`);
@@ -55,12 +54,12 @@ function paintLatency(context, area) {
   let shown = 0;
   for (const isOwn of [false, true]) {
     for (let o = first; o < last; o++) {
-      if (ops.outcome[o] === OPEN || (related?.ops.has(o) ?? false) !== isOwn) continue;
+      if (ops.outcome[o] === OPEN || !opPasses(o) || (related?.ops.has(o) ?? false) !== isOwn) continue;
       const px = area.x(ops.invoked[o]), py = y(ops.latency(o)), key = (px | 0) * 4096 + (py | 0) * 4 + ops.outcome[o];
       shown++;
       if (!isOwn && taken.has(key)) continue;
       taken.add(key);
-      context.globalAlpha = isOwn ? 1 : (related?.ops.size || !opPasses(o)) ? 0.25 : 0.8;
+      context.globalAlpha = isOwn ? 1 : related?.ops.size ? 0.25 : 0.8;
       context.fillStyle = outcomeInk(ops.outcome[o]);
       mark(context, ops.f[o] % 5, px, py, isOwn ? size * 2 : size);
     }
@@ -82,18 +81,13 @@ function mark(context, shape, x, y, r) {
   context.fill();
 }
 
-// The numbers of the shortest windows that make at most so many in sight. They are counted in series.rs.
-function seriesFor(most) {
-  return run.series.find(({ 'length-ns': length }) => (view.to - view.from) * 1e6 / length <= most) ?? run.series[run.series.length - 1];
-}
-
 function paintQuantiles(context, area, y) {
-  const { 'length-ns': length, latencies } = seriesFor(24), step = length / 1e6, lines = QUANTILES.map(() => []);
+  const step = windowLength(24), lines = QUANTILES.map(() => []);
   let before = -1;
-  for (const [window, quantiles] of latencies) {
+  for (const [window, quantiles] of latenciesIn(step)) {
     if ((window + 2) * step < view.from || (window - 1) * step > view.to) continue;
     if (window > before + 1) lines.forEach(line => line.push(null));
-    quantiles.forEach((latency, n) => lines[n].push([area.x((window + 0.5) * step), y(latency / 1e6)]));
+    quantiles.forEach((latency, n) => lines[n].push([area.x((window + 0.5) * step), y(latency)]));
     before = window;
   }
   lines.forEach((line, n) => {
@@ -119,7 +113,7 @@ function pointUnder(px, py, area) {
   const { ops } = run;
   let best = null, least = 8;
   for (let o = lower(ops.invoked, area.time(px - 8)), last = upper(ops.invoked, area.time(px + 8)); o < last; o++) {
-    if (ops.outcome[o] === OPEN) continue;
+    if (ops.outcome[o] === OPEN || !opPasses(o)) continue;
     const distance = Math.hypot(area.x(ops.invoked[o]) - px, run.latencyY(ops.latency(o)) - py);
     if (distance < least) { least = distance; best = o; }
   }
@@ -128,13 +122,9 @@ function pointUnder(px, py, area) {
 
 // Completions in each window, by operation and outcome.
 function paintRate(context, area) {
-  const { 'length-ns': length, completions } = seriesFor(60), step = length / 1e6, perSecond = 1000 / step;
-  const first = Math.floor(view.from / step) - 1, slots = Math.ceil((view.to - view.from) / step) + 3;
-  const lines = completions.map(({ f, outcome, counts }) => {
-    const rates = new Float64Array(slots), place = run.functions.indexOf(f);
-    for (const [window, count] of counts) if (window >= first && window < first + slots) rates[window - first] = count * perSecond;
-    return { rates, place, outcome: outcomeName.indexOf(outcome) };
-  }).filter(({ rates }) => rates.some(rate => rate > 0)).sort((a, b) => a.place - b.place || a.outcome - b.outcome);
+  const step = windowLength(60), first = Math.floor(view.from / step) - 1, slots = Math.ceil((view.to - view.from) / step) + 3;
+  const lines = completionTimes().map(({ f, outcome, times }) => ({ rates: ratesOf(times, first * step, step, slots), place: f, outcome }))
+    .filter(({ rates }) => rates.some(rate => rate > 0));
   const most = lines.reduce((most, { rates }) => rates.reduce((a, b) => Math.max(a, b), most), 1e-9);
   paintLines(context, area, most, 'ops/s', lines.map(({ rates, place, outcome }) => ({
     points: Array.from(rates, (rate, n) => [area.x((first + n + 0.5) * step), rate]), colour: outcomeInk(outcome), dash: [[], [6, 3], [2, 2], [8, 3, 2, 3], [1, 3]][place % 5],
@@ -162,28 +152,21 @@ function makeMessageRate() {
   const { messages, types } = run, counts = new Array(types.length).fill(0);
   for (let m = 0; m < messages.count; m++) counts[messages.type[m]]++;
   const order = types.map((_, n) => n).sort((a, b) => counts[b] - counts[a]), shown = order.slice(0, TYPES_SHOWN);
-  const palette = ['client', 'service', 'future', 'past', 'error', 'unsure', 'good'], times = new Map();
-  for (const type of shown) times.set(type, new Float64Array(counts[type]));
-  const others = new Float64Array(order.slice(TYPES_SHOWN).reduce((sum, type) => sum + counts[type], 0)), filled = new Map();
-  for (let m = 0; m < messages.count; m++) {
-    const type = times.has(messages.type[m]) ? messages.type[m] : -1, at = filled.get(type) ?? 0;
-    (times.get(type) ?? others)[at] = messages.sent[m];
-    filled.set(type, at + 1);
-  }
-  const named = [...shown.map((type, n) => ({ name: types[type] || '(no type)', colour: palette[n], times: times.get(type) })), ...(others.length ? [{ name: 'others', colour: 'muted', times: others }] : [])];
+  const palette = ['client', 'service', 'future', 'past', 'error', 'unsure', 'good'];
+  const named = [...shown.map((type, n) => ({ name: types[type] || '(no type)', colour: palette[n], type })), ...(order.length > shown.length ? [{ name: 'others', colour: 'muted', type: -1 }] : [])];
+  const sentTimes = () => cached('traffic', () => {
+    const groups = Map.groupBy(passingMessages(), m => shown.includes(messages.type[m]) ? messages.type[m] : -1);
+    return named.map(({ type }) => Float64Array.from(groups.get(type) ?? [], m => messages.sent[m]));
+  });
   new Pane('traffic', 'Messages per second', {
     height: 130, legend: named.map(({ name, colour }) => [clipped(name, 16), colour, 'box']),
-    paint: (context, area) => paintTraffic(context, area, named),
+    paint: (context, area) => paintTraffic(context, area, named, sentTimes()),
   });
 }
 
-function paintTraffic(context, area, named) {
-  const step = niceStep(view.to - view.from, 80), begin = Math.floor(view.from / step) * step, slots = Math.ceil((view.to - begin) / step), perSecond = 1000 / step;
-  const rows = named.map(({ times }) => {
-    const rates = new Float64Array(slots);
-    for (let n = 0, at = lower(times, begin); n < slots; n++) { const next = lower(times, begin + (n + 1) * step); rates[n] = (next - at) * perSecond; at = next; }
-    return rates;
-  });
+function paintTraffic(context, area, named, sentTimes) {
+  const step = niceStep(view.to - view.from, 80), begin = Math.floor(view.from / step) * step, slots = Math.ceil((view.to - begin) / step);
+  const rows = sentTimes.map(times => ratesOf(times, begin, step, slots));
   let most = 1e-9;
   for (let n = 0; n < slots; n++) most = Math.max(most, rows.reduce((sum, rates) => sum + rates[n], 0));
   paintLines(context, area, most, 'msg/s', []);

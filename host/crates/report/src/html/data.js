@@ -214,7 +214,8 @@ function readLogs(run, columns, load) {
   const known = new Float64Array(count);
   let latest = run.begin;
   for (let l = 0; l < count; l++) known[l] = latest = time[l] ? (time[l] - 1) / 1e6 - load : latest;
-  return { count, node: column(columns['log-node'], count, Uint32Array), level: column(columns['log-level'], count, Uint8Array), time: known, texts: new Texts(columns['log-length'], columns['log-texts']) };
+  const turn = column(columns['log-turn'], count, Int32Array).map(number => number - 1);
+  return { count, turn, node: column(columns['log-node'], count, Uint32Array), level: column(columns['log-level'], count, Uint8Array), time: known, texts: new Texts(columns['log-length'], columns['log-texts']) };
 }
 
 // Which operation each message belongs to, as a row of `ops`, and the messages of each operation in the order in which they were sent.

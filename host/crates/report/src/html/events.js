@@ -43,13 +43,15 @@ function stepsInView() {
 
 /** @returns {number} the step of the selection, or -1 */
 function selectedStep() {
-  const turn = selection?.kind === 'finding' ? turnOfSelection(selection) : selection?.turn;
+  const turn = ['finding', 'log'].includes(selection?.kind) ? turnOfSelection(selection) : selection?.turn;
   if (turn >= 0) return axis.steps.findIndex(step => step.turn === turn);
+  if (selection?.kind === 'mark') return axis.steps.findIndex(step => step.mark?.id === selection.id);
   return selection?.kind === 'message' ? axis.steps.findIndex(step => run.events.message[step.event] === selection.id) : -1;
 }
 
 /** @param {Step} step */
-function selectStep({ event, turn }) {
+function selectStep({ event, turn, mark }) {
+  if (mark) return showIncident(incidentOfMark(mark));
   if (turn >= 0) return selectTurn(turn);
   select({ kind: 'message', id: run.events.message[event] });
   approach(run.events.time[event]);
@@ -58,17 +60,15 @@ function selectStep({ event, turn }) {
 /** @param {number} by */
 function stepEvent(by) {
   const chosen = selectedStep(), [first, last] = stepsInView();
-  let next = chosen >= 0 ? chosen + by : by > 0 ? first : last - 1;
-  // A mark has nothing to select.
-  while (axis.steps[next]?.mark) next += Math.sign(by);
+  const next = chosen >= 0 ? chosen + by : by > 0 ? first : last - 1;
   if (axis.steps[next]) selectStep(axis.steps[next]);
 }
 
 /** @param {Step} step @returns {HTMLElement} */
 function eventRow(step) {
   if (step.mark) {
-    const cells = [[seconds(step.mark.position)], [step.mark.node], markEvent(step.mark), [], []];
-    return make('tr', {}, ...cells.map(content => make('td', {}, ...content)));
+    const cells = [[seconds(step.mark.position)], [run.about.nodes[step.mark.node]], markEvent(step.mark), [], []];
+    return make('tr', { onclick: () => selectStep(step) }, ...cells.map(content => make('td', {}, ...content)));
   }
   const { events, messages, names, turns } = run, { event, turn } = step, m = events.message[event], isLost = events.kind[event] > 1;
   const node = turn >= 0 ? nodeOfTurn(turn) : names[(isLost ? messages.src : messages.dest)[m]];
@@ -76,7 +76,7 @@ function eventRow(step) {
   const changes = hasNoEffect ? ['none'] : turn >= 0 ? changeTexts(turn) : [];
   return make('tr', { class: isLost ? 'lost' : '', onclick: () => selectStep(step) },
     make('td', {}, seconds(positionOfStep(step))), make('td', {}, node),
-    make('td', {}, ...event >= 0 ? messageEvent(event) : nodeEvent(turn)),
+    make('td', {}, ...event >= 0 ? messageEvent(event) : nodeEvent(turn), ...marksOfTurn(turn).map(mark => make('div', {}, ...markEvent(mark)))),
     make('td', { class: hasNoEffect ? 'none' : '' }, ...changes.map(text => make('span', {}, text))),
     make('td', {}, turn >= 0 ? sentBy(turn) : ''));
 }
@@ -92,13 +92,12 @@ function messageEvent(event) {
 }
 
 /** @param {LaneMark} mark @returns {(string | HTMLElement)[]} */
-const markEvent = mark => [make('b', {}, mark.label), ' ', mark.note ?? ''];
+const markEvent = mark => [make('b', {}, mark.label), ' ', ...withCode(clipped(mark.note, 400))];
 
-/** An event that no message caused. @param {number} turn @returns {(string | HTMLElement)[]} */
+/** An event that no message caused, unless its mark names it. @param {number} turn @returns {(string | HTMLElement)[]} */
 function nodeEvent(turn) {
-  const mark = run.laneMarks[run.turns.node[turn]].find((/** @type {LaneMark} */ mark) => mark.turn === turn && mark.label !== 'died');
-  if (mark) return markEvent(mark);
-  return [{ [START]: 'start', [TIMER]: 'timer', [SYNC]: 'disk sync completed', [END]: 'stop' }[run.turns.cause[turn]]];
+  if (markOfCause(turn)) return [];
+  return [{ [START]: 'start', [TIMER]: 'timer', [SYNC]: 'disk sync completed', [END]: 'stop', [SWAP]: 'swap requested' }[run.turns.cause[turn]]];
 }
 
 /** The messages that a turn sent, grouped by label. @param {number} turn @returns {string} */

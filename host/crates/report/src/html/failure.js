@@ -44,11 +44,10 @@ const isAfterRecordedTurns = position => Boolean(run['turns-omitted']) && positi
 
 /** The event of a selection, on the node that it is about. @param {{ kind: string, id: number, turn?: number }} selected @returns {number} */
 function turnOfSelection({ kind, id, turn }) {
-  const { turns, logs, about } = run;
+  const { turns, logs } = run;
   if (turn !== undefined) return turn;
   if (kind === 'finding') return partInHand?.row === undefined ? turnOfFailure(findings[id]) : turnOfOp(partInHand.row);
   if (kind === 'op') return turnOfOp(id);
   if (kind === 'message') return turns.handled[id] >= 0 ? turns.handled[id] : turnOfSender(run, id);
-  if (kind !== 'log' || isAfterRecordedTurns(logs.time[id])) return -1;
-  return turnOfPart({ role: about.nodes[logs.node[id]], time: positionAt(clockAt(logs.time[id]), 'last') }) ?? -1;
+  return kind === 'log' && logs.turn[id] < turns.count ? logs.turn[id] : -1;
 }

@@ -24,7 +24,7 @@
   // Drawn over all panes: where the runs part, and the operations that came out otherwise.
   function paintDifferences() {
     for (const { canvas, area, name } of panes) {
-      if (!name || !area) continue;
+      if (!name || !area || name === 'faults') continue;
       const context = canvas.getContext('2d'), at = Math.round(area.x(positionAt(parting ?? 0))) + 0.5;
       context.save();
       context.beginPath(); context.rect(LEFT, 0, area.width - LEFT - RIGHT, area.height); context.clip();

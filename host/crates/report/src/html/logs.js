@@ -6,7 +6,7 @@ const ROWS_BEFORE = 5;
 
 // The line that the list scrolls to when it is next drawn.
 let wantedLog = null;
-// Logs have whole milliseconds.
+// A line without its turn has whole milliseconds.
 function scrollLogsTo(position) {
   wantedLog = lower(run.logs.time, positionAt(Math.floor(clockAt(position))) - INSTANT);
   draw();
@@ -32,9 +32,9 @@ function makeLogs() {
   panes.push({
     name: 'logs', step: stepLog,
     redraw() {
-      const first = lower(logs.time, view.from), last = upper(logs.time, view.to), node = filter.node < 0 ? -1 : run.about.nodes.indexOf(run.names[filter.node]);
+      const first = lower(logs.time, view.from), last = upper(logs.time, view.to);
       let shown = { length: last - first, at: n => first + n };
-      if (filter.node >= 0) { const own = []; for (let l = first; l < last; l++) if (logs.node[l] === node) own.push(l); shown = { length: own.length, at: n => own[n] }; }
+      if (filter.node >= 0) { const own = []; for (let l = first; l < last; l++) if (nodePasses(logs.node[l])) own.push(l); shown = { length: own.length, at: n => own[n] }; }
       status.textContent = logs.count ? `${counted(shown.length, 'line')} in view` : 'no log output';
       scroll.parentElement.classList.toggle('empty', !logs.count);
       scroll.hidden = !logs.count;
@@ -54,7 +54,9 @@ function makeLogs() {
 }
 
 function stepLog(by) {
-  const { logs } = run, l = selection?.kind === 'log' ? selection.id + by : by > 0 ? lower(logs.time, view.from) : upper(logs.time, view.to) - 1;
+  const { logs } = run;
+  let l = selection?.kind === 'log' ? selection.id + by : by > 0 ? lower(logs.time, view.from) : upper(logs.time, view.to) - 1;
+  while (l >= 0 && l < logs.count && !nodePasses(logs.node[l])) l += by;
   if (l < 0 || l >= logs.count) return;
   select({ kind: 'log', id: l });
   approach(logs.time[l]);

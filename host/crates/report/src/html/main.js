@@ -8,35 +8,6 @@ function setTheme(theme) {
 const preferred = matchMedia('(prefers-color-scheme: dark)');
 const toggleTheme = () => setTheme(document.documentElement.dataset.theme === 'dark' ? 'light' : 'dark');
 
-function makeFilters() {
-  const names = run.names.map((name, n) => [name, n]).filter(([, n]) => run.rowOf[n] >= 0).sort(([, a], [, b]) => run.rowOf[a] - run.rowOf[b]);
-  fill($('#filter-node'), names, chosen => { filter.node = chosen; });
-  fill($('#filter-type'), run.types.map((type, n) => [type || '(none)', n]).sort(), chosen => { filter.type = chosen; });
-  const key = $('#filter-key');
-  key.addEventListener('change', () => { filterByKey(key.value.trim()); key.classList.toggle('on', filter.key !== ''); applyFilters(); });
-  const setUp = $('#filter-setup');
-  setUp.parentElement.title = 'Show init and topology messages, and the clients that send them';
-  setUp.addEventListener('change', () => { filter.setUp = setUp.checked; applyFilters(); });
-  const idle = $('#filter-idle');
-  idle.checked = filter.idle;
-  idle.parentElement.hidden = !run.messages.idle.includes(1);
-  if (run.connections.length) {
-    idle.nextSibling.textContent = ' segments';
-    idle.parentElement.title = 'Show the segments of sockets in the Messages and Events panes';
-  }
-  idle.addEventListener('change', () => { filter.idle = idle.checked; applyFilters(); });
-  if (run.imported) for (const control of [$('#filter-node'), $('#filter-type'), setUp]) control.parentElement.remove();
-}
-// In event order, what is filtered out takes no room.
-function applyFilters() {
-  if (axis.isOrder) setAxis(true); else layRows();
-  draw();
-}
-function fill(menu, items, choose) {
-  menu.append(make('option', { value: -1 }, 'all'), ...items.map(([name, n]) => make('option', { value: n }, name)));
-  menu.addEventListener('change', () => { choose(+menu.value); menu.classList.toggle('on', menu.value !== '-1'); applyFilters(); });
-}
-
 // Rates and latencies need a time axis, and the list of events needs their order.
 function chooseAxis(isOrder) {
   if (run.imported) return;
@@ -62,11 +33,13 @@ function listen() {
   $('#search').addEventListener('submit', event => event.preventDefault());
   input.addEventListener('keydown', event => {
     if (event.key === 'Enter') searchFor(input.value, event.shiftKey ? -1 : 1);
-    if (event.key === 'Escape') { input.value = ''; searchFor('', 1); input.blur(); }
+    if (event.key === 'Escape') { input.value = ''; searchFor('', 1); event.stopPropagation(); focusOn($(`[data-pane=${inFocus().name}]`)); }
   });
+  input.addEventListener('input', () => { if (!input.value) searchFor('', 1); });
   document.addEventListener('keydown', event => {
     if (event.ctrlKey || event.metaKey || event.altKey || /INPUT|SELECT|TEXTAREA/.test(event.target.tagName) || $('#help').open) return;
     if (event.key === '/') { event.preventDefault(); input.focus(); input.select(); return; }
+    if (event.key === 'Enter' && event.target.dataset.pane && !$('#detail').hidden) { event.preventDefault(); focusOn($('#detail')); return; }
     const act = KEYS[event.key];
     if (act) { event.preventDefault(); act(); }
   });
@@ -103,12 +76,14 @@ async function begin() {
   run.messages.idle = findIdleMessages();
   markSegmentsIdle();
   filter.idle = run.connections.length ? run.messages.segmentCount <= MOST_SHOWN_SEGMENTS : !run.isScenario;
+  readLaneMarks();
   setAxis(run.isScenario);
   readFindings();
   showVerdict();
   showAnomalies();
   showDivergences();
   showTimeline();
+  listFaults();
   makeOverview();
   makeAxis();
   makeProspects();
@@ -125,13 +100,16 @@ async function begin() {
   makeStable();
   makeFlow();
   makeFilters();
+  $('#axis').tabIndex = run.bands.length || run.marks.length ? 0 : -1;
   $('#axes').hidden = Boolean(run.imported);
   const first = openingFinding();
   // Without latency, all the calls of a hang have the same time.
   chooseAxis(run.isScenario || Boolean(findings[first]?.isHang));
   listen();
+  keepFocus();
   if (first >= 0) showFinding(first);
   if (run.isScenario) frameScenario();
+  followAddress();
   drawNow();
   document.documentElement.dataset.drawn = 'yes';
 }

@@ -48,8 +48,9 @@ function paintOps(context, area) {
   context.beginPath(); context.rect(LEFT, 0, area.width - LEFT - RIGHT, area.height); context.clip();
   context.textBaseline = 'middle'; context.font = `${Math.min(11, lanes.tall * 0.62)}px ${colours.sans}`;
   const counts = [0, 0, 0, 0], labels = [], isFaded = o => (related && !axis.isOrder && !related.ops.has(o)) || !opPasses(o);
+  let omitted = 0;
   opsWithin(view.from, view.to, o => {
-    counts[ops.outcome[o]]++;
+    if (opPasses(o)) counts[ops.outcome[o]]++; else omitted++;
     const lane = laneOf(o), left = x(ops.invoked[o]), right = Math.max(x(endOfOp(o)), left + 2.5), own = related?.ops.has(o);
     const slot = lane * 4 + ops.outcome[o];
     if (right < painted[slot] + 1 && !own) return;
@@ -68,7 +69,7 @@ function paintOps(context, area) {
   if (lanes.tall >= 11 && labels.length <= 400) paintOpLabels(context, area, labels, labelled, isFaded);
   context.restore();
   const [open, ok, fail, info] = counts;
-  return `${counted(ok + fail + info + open, 'operation')} in view: ${ok.toLocaleString('en')} ok, ${fail.toLocaleString('en')} failed, ${(info + open).toLocaleString('en')} with unknown outcome`;
+  return `${counted(ok + fail + info + open, 'operation')} in view: ${ok.toLocaleString('en')} ok, ${fail.toLocaleString('en')} failed, ${(info + open).toLocaleString('en')} with unknown outcome${omitted ? `; ${countText(omitted)} filtered out` : ''}`;
 }
 
 // Inside its bar, or behind it as far as the next one of the lane.

@@ -9,8 +9,8 @@ const INSTANT = 5e-7;
 /**
  * @typedef {{ events: Float64Array, turns: Float64Array, invoked: Float64Array, completed: Float64Array,
  *   logs: Float64Array, begin: number, end: number }} Positions
- * @typedef {{ event: number, turn: number, mark?: LaneMark & { node: string } }} Step A journal event, a node's turn, or both.
- *   An absent one is -1. A step with neither is a crash, a restart or a swap in a run without turns.
+ * @typedef {{ event: number, turn: number, mark?: LaneMark }} Step A journal event, a node's turn, or both.
+ *   An absent one is -1. A step with neither is a mark without a recorded turn.
  */
 const axis = {
   isOrder: false,
@@ -56,9 +56,9 @@ function setAxis(isOrder) {
   Object.assign(ops, { invoked: positions.invoked, completed: positions.completed, longest: undefined });
   Object.assign(run, { begin: positions.begin, end: positions.end });
   placeMessages(run.messages, events.time);
+  placeLaneMarks();
   readFaults();
-  readLaneMarks();
-  if (isOrder && !turns.count) addMarksToSteps();
+  if (isOrder) addMarksToSteps();
   layRows();
   if (selection) related = relate(selection);
   const margin = isOrder ? 1 : (run.end - run.begin) * 0.01 + 1e-3;
@@ -66,14 +66,11 @@ function setAxis(isOrder) {
   if (isWhole) showAll(); else show(positionAt(from), positionAt(to, 'last'));
 }
 
-/** Lists crashes, restarts and swaps among the events. A run with turns has a step for each of them already. */
+/** Lists the marks that have no turn among the events. */
 function addMarksToSteps() {
-  if (filter.type >= 0 || filter.hits) return;
-  run.laneMarks.forEach((/** @type {LaneMark[]} */ marks, /** @type {number} */ node) => {
-    if (filter.node >= 0 && filter.node !== run.nameOfNode[node]) return;
-    axis.steps.push(...marks.map(mark => ({ event: -1, turn: -1, mark: { ...mark, node: run.about.nodes[node] } })));
-  });
-  axis.steps.sort((one, other) => positionOfStep(one) - positionOfStep(other));
+  const rest = run.marks.filter((/** @type {LaneMark} */ mark) => mark.turn === undefined && nodePasses(mark.node));
+  if (filter.type >= 0 || filter.hits || !rest.length) return;
+  axis.steps = axis.steps.concat(rest.map(mark => ({ event: -1, turn: -1, mark }))).sort((one, other) => positionOfStep(one) - positionOfStep(other));
 }
 
 /** Assigns the columns. An event that is filtered out takes no room. @param {Positions} times @returns {Positions} */
@@ -114,7 +111,11 @@ function eventOrder(times) {
   addColumn(times.end, -1);
   /** Moves what has no column of its own to its time. @param {Float64Array} columns @param {Float64Array} ms */
   const spread = (columns, ms) => columns.map((at, n) => ms[n] > clocks[at] + INSTANT ? positionAt(ms[n]) : at);
-  const positions = { events: spread(ofEvent, times.events), turns: spread(ofTurn, times.turns), logs: times.logs.map(ms => positionAt(ms)) };
+  const positions = { events: spread(ofEvent, times.events), turns: spread(ofTurn, times.turns), logs: new Float64Array(times.logs.length) };
+  times.logs.forEach((ms, l) => {
+    const own = run.logs.turn[l], position = Math.abs(times.turns[own] - ms) < 2 * INSTANT ? positions.turns[own] : positionAt(ms);
+    positions.logs[l] = Math.max(position, positions.logs[l - 1] ?? 0);
+  });
   return { ...positions, ...orderOfOps(times, positions.events), begin: 0, end: clocks.length - 1 };
 }
 
@@ -128,8 +129,8 @@ function sendsShown(turn) {
 function isTurnShown(turn) {
   const { turns } = run, cause = turns.cause[turn];
   if ((cause >= 0 && passes(cause)) || sendsShown(turn)) return true;
-  if (filter.type >= 0 || filter.hits || (filter.node >= 0 && filter.node !== run.nameOfNode[turns.node[turn]])) return false;
-  return turns.change[turn] >= 0 || (cause < 0 && cause !== TIMER);
+  if (filter.type >= 0 || filter.hits || !nodePasses(turns.node[turn])) return false;
+  return turns.change[turn] >= 0 || (cause < 0 && cause !== TIMER) || marksOfTurn(turn).length > 0;
 }
 
 /**
@@ -144,9 +145,10 @@ function eventsOfOp(times, op) {
   return [ifAt(sendEvent[own[0]], times.invoked[op]), fate[own.at(-1)] === FLYING ? -1 : ifAt(endEvent[own.at(-1)], times.completed[op])];
 }
 
-/** The times that need a column but have no event: edges of faults, and timeouts. @param {Positions} times @returns {Float64Array} */
+/** The times that need a column but have no event: edges of faults, marks and timeouts. @param {Positions} times @returns {Float64Array} */
 function otherMoments(times) {
   const moments = new Set(run.faults.flatMap(({ from, to }) => to === null ? [from / 1e6] : [from / 1e6, to / 1e6]));
+  for (const { ms, turn } of run.marks) if (turn === undefined) moments.add(ms);
   for (let op = 0; op < run.ops.count; op++) {
     const [begin, end] = eventsOfOp(times, op);
     if (begin < 0) moments.add(times.invoked[op]);

@@ -6,7 +6,8 @@
     // Without an answer there will be no next report, and this one stays.
     const latest = await fetch('number').then(answer => answer.text(), () => null);
     if (latest === null) return;
-    if (latest !== number) location.reload();
+    // The view in the fragment belongs to this run.
+    if (latest !== number) location.replace(location.pathname);
     else setTimeout(look, 300);
   };
   look();

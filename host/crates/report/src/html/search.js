@@ -1,34 +1,97 @@
-// One search over operations, messages and logs; the hits in order of time, one after the other.
+// One search over all that the page can display. The matches in the run's data come first, in order of time, and follow the
+// filter. Those in the page's other text come after them.
 
 const MOST_HITS = 20000;
+// Describing a change of state needs the state before it. Beyond so many changes from the view on, only the new values are searched.
+const MOST_DESCRIBED = 3000;
 const search = { text: '', hits: [], at: -1 };
 
+// Letter case does not matter, nor do the spaces and quotes in which the forms of one value differ: `key: 5` finds `"key":5`.
+function patternOf(text) {
+  const tokens = text.match(/[\p{L}\p{N}_]+|[^\s`]/gu) ?? [text], isWord = token => /[\p{L}\p{N}_]/u.test(token);
+  const gap = n => n === 0 ? '' : isWord(tokens[n - 1]) && isWord(tokens[n]) ? '[\\s"`]+' : '[\\s"`]*';
+  return new RegExp(tokens.map((token, n) => gap(n) + literally(token)).join(''), 'iu');
+}
+
+// For each kind of selection: how many there are, and the position and the texts of one that passes the filter.
+function searchable() {
+  const { ops, messages, logs, turns, names, about } = run, all = incidents(), firstChange = lower(turns.ofChange, turnAt(turns, view.from));
+  const isDescribed = t => turns.ofChange.length <= MOST_DESCRIBED || (turns.change[t] >= firstChange && turns.change[t] < firstChange + MOST_DESCRIBED);
+  const textsOfTurn = t => [
+    turns.cause[t] < 0 ? shortTurn(t) : '', turns.change[t] < 0 ? '' : turns.changes.get(turns.change[t]), isDescribed(t) && turns.change[t] >= 0 ? shortChange(t) : '',
+  ];
+  const textsOfMessage = m => {
+    const label = labelOf(m), src = names[messages.src[m]], dest = names[messages.dest[m]];
+    return [`${src} → ${dest} ${label}`, `${turns.handled[m] < 0 ? '' : `${dest} handled `}${label} from ${src}`, `${label} to ${dest}`, fateOf(m), summaryOf(m), messages.bodies.get(m)];
+  };
+  return [
+    [all.length, n => [all[n], all[n].position, [tellIncident(all[n]).join(' ')]]],
+    [ops.count, id => opPasses(id) && [{ kind: 'op', id }, ops.invoked[id], [...tellOp({ id }), ops.names.get(id), ops.argument(id)]]],
+    [messages.count, id => matchesFilters(id) && [{ kind: 'message', id }, messages.sent[id], textsOfMessage(id)]],
+    [logs.count, id => nodePasses(logs.node[id]) && [{ kind: 'log', id }, logs.time[id], [`${seconds(logs.time[id])} ${about.nodes[logs.node[id]]} ${logs.texts.get(id)}`]]],
+    [turns.count, id => nodePasses(turns.node[id]) && isTurnShown(id) && [{ kind: 'turn', id, turn: id }, turns.time[id], textsOfTurn(id)]],
+    [run.connections.length, id => run.connections[id].ends.some(([name]) => concernsNode(name)) && [{ kind: 'connection', id }, spanOfConnection(run.connections[id])[0], tellConnection({ id })]],
+  ];
+}
+
+// The innermost elements whose text matches.
+function matchingElements(elements, pattern) {
+  return [...elements].filter(element => pattern.test(element.textContent) || pattern.test(element.innerText ?? '')).flatMap(element => {
+    const inner = matchingElements([...element.children].filter(child => !child.hidden || child.matches('.finding')), pattern);
+    return inner.length ? inner : [{ element }];
+  });
+}
+
 function findAll(text) {
-  const { ops, messages, logs } = run, hits = [];
-  const seen = new Set();
-  for (const n of ops.texts.find(text, MOST_HITS)) {
-    const o = n / 3 | 0;
-    if (!seen.has(o)) { seen.add(o); hits.push({ kind: 'op', id: o, time: ops.invoked[o] }); }
+  const pattern = patternOf(text), hits = [];
+  for (const [count, read] of searchable()) {
+    for (let n = 0, most = hits.length + MOST_HITS; n < count && hits.length < most; n++) {
+      const [target, position, texts] = read(n) || [];
+      if (texts?.some(text => pattern.test(text))) hits.push({ target, time: clockAt(position) });
+    }
   }
-  const types = run.types.map(type => type.includes(text)), found = new Set(messages.bodies.find(text, MOST_HITS));
-  if (types.some(Boolean)) for (let m = 0; m < messages.count && found.size < MOST_HITS; m++) if (types[messages.type[m]]) found.add(m);
-  for (const m of found) if (matchesFilters(m)) hits.push({ kind: 'message', id: m, time: messages.sent[m] });
-  for (const l of logs.texts.find(text, MOST_HITS)) hits.push({ kind: 'log', id: l, time: logs.time[l] });
-  return hits.sort((a, b) => a.time - b.time);
+  hits.sort((a, b) => a.time - b.time);
+  const inPage = selector => matchingElements(document.querySelectorAll(selector), pattern);
+  const all = hits.concat(inPage('#verdict, #headline, #story > section:not([hidden], #faults), .flow'));
+  if (all.length) return all;
+  // The rest of the page mostly repeats the data, and changes with the view.
+  drawNow();
+  return inPage('#faults:not([hidden]), #detail:not([hidden]), .pane:not([hidden])');
+}
+
+// Finds the matches without going to one. `at` is the one that the reader is at, if any.
+function setSearch(text, at) {
+  search.text = text;
+  search.hits = text.trim() ? findAll(text) : [];
+  search.at = search.hits[at] ? at : -1;
+  tellHits();
 }
 
 function searchFor(text, by) {
-  if (!text) { search.text = ''; search.hits = []; search.at = -1; return tellHits(); }
-  if (text !== search.text) {
-    Object.assign(search, { text, hits: findAll(text) });
-    // Begin where one is looking.
-    const first = search.hits.findIndex(hit => hit.time >= view.from);
-    search.at = first < 0 ? 0 : first;
-  } else if (search.hits.length) search.at = (search.at + by + search.hits.length) % search.hits.length;
-  const hit = search.hits[search.at];
-  if (hit) { select({ kind: hit.kind, id: hit.id }); approach(hit.time); }
+  if (text !== search.text || !search.hits.length) setSearch(text, -1);
+  const { hits } = search;
+  if (!hits.length) return;
+  // Begin where one is looking.
+  search.at = search.at < 0 ? Math.max(0, hits.findIndex(hit => hit.time >= clockAt(view.from))) : (search.at + by + hits.length) % hits.length;
   tellHits();
+  const { target, time, element } = hits[search.at];
+  if (element) return showText(element);
+  if (target.kind === 'mark' || target.kind === 'fault') return showIncident(target);
+  select(target);
+  approach(positionOfSelection() ?? positionAt(time));
 }
+
+function showText(element) {
+  const card = element.closest('.finding'), folded = element.closest('details');
+  if (card) showFinding(+card.dataset.finding);
+  if (folded) folded.open = true;
+  element.classList.add('found');
+  element.scrollIntoView({ block: 'nearest' });
+}
+
 function tellHits() {
-  $('#search output').textContent = !search.text ? '' : search.hits.length ? `${search.at + 1}/${search.hits.length}` : 'no match';
+  const { text, hits, at } = search;
+  $('.found')?.classList.remove('found');
+  $('#search output').textContent = !text ? '' : !hits.length ? 'no match' : at < 0 ? counted(hits.length, 'match', 'matches') : `${at + 1}/${hits.length}`;
+  draw();
 }

@@ -61,12 +61,15 @@ function follow(event) {
 }
 
 // The moment of what is selected: after the turn that handled it.
-function momentOf({ kind, id, turn, position }) {
+function momentOf({ kind, id, turn }) {
   const { turns, messages, ops, logs } = run;
   const own = turnOfSelection({ kind, id, turn });
-  if (own >= 0) return own;
+  // A node has no state yet when it restarts.
+  if (own >= 0) return kind === 'mark' ? turnsAround(own)[1] ?? own : own;
   if (kind === 'message') return turnAt(turns, messages.sent[id]);
-  if (kind === 'mark') return turnAt(turns, position);
+  if (kind === 'mark') return turnAt(turns, run.marks[id].position);
+  if (kind === 'fault') return turnAt(turns, run.bands[id].from);
+  if (kind === 'connection') return moment;
   if (kind === 'op') return turnAt(turns, endOfOp(id));
   if (kind === 'log') return turnAt(turns, logs.time[id]);
   return findings[id].time === null ? moment : turnAt(turns, findings[id].time);
@@ -112,18 +115,17 @@ function showMoment() {
 }
 
 // How and when a node ended that is down. One that died by itself has no turn for it: it was in the middle of another.
-function endOf({ name, last, state }) {
-  const { turns, results } = run;
+function endOf({ last }) {
+  const { turns } = run;
   if (turns.cause[last] === END) return `down since ${seconds(turns.time[last])}`;
-  const isLast = ({ node, time }) => node === name && Math.abs(time / 1e6 - clockAt(turns.time[last])) < INSTANT;
-  return state === undefined && results.nodes?.crashes.some(isLast) ? `died at ${seconds(turns.time[last])}` : '';
+  return marksOfTurn(last).some(({ kind }) => kind === 'death') ? `died at ${seconds(turns.time[last])}` : '';
 }
 
 // Down, paused, or how long ago its last event was.
 function conditionOf({ name, last, state }) {
   const { turns } = run, now = turns.time[moment];
   if (last < 0) return 'not started';
-  const end = endOf({ name, last, state });
+  const end = endOf({ last });
   if (end) return end;
   if (run.bands.some(band => band.family === 'pause' && band.nodes.has(name) && band.from <= now && band.to > now)) return 'paused';
   if (state === undefined) return 'no state yet';

@@ -6,10 +6,14 @@ const MOST_IN_SIGHT = 5000, AROUND = 100;   // turns: among more a step is not s
 const nodeOfTurn = t => run.about.nodes[run.turns.node[t]];
 const messageOfTurn = t => run.turns.cause[t] < 0 ? null : run.turns.cause[t];
 
+// The mark that tells what came of a start, a stop or a request to swap.
+const markOfCause = t => [START, END, SWAP].includes(run.turns.cause[t]) ? marksOfTurn(t)[0] : undefined;
+
 function shortTurn(t) {
   const node = nodeOfTurn(t), m = messageOfTurn(t), { messages } = run;
   if (m !== null) return `${node} handled ${labelOf(m) || 'a message'} from ${run.names[messages.src[m]]}`;
-  return { [START]: `${node} started`, [TIMER]: `a timer fired on ${node}`, [SWAP]: `${node} swapped its plugin`, [END]: `${node} stopped`, [SYNC]: `${node} completed a disk sync` }[run.turns.cause[t]];
+  if (markOfCause(t)) return `${node}: ${markOfCause(t).label}`;
+  return { [START]: `${node} started`, [TIMER]: `a timer fired on ${node}`, [SWAP]: `${node} was asked to swap its plugin`, [END]: `${node} stopped`, [SYNC]: `${node} completed a disk sync` }[run.turns.cause[t]];
 }
 
 // A finding stays in hand while one looks around it.
@@ -58,10 +62,14 @@ function stepChange(by) {
 // Takes a field in hand, goes to its last change, and tells what led to it.
 function explain({ node, path }) {
   field = { node, path };
-  const turn = lastChangeOf(run, node, path, moment), steps = [];
-  if (turn < 0) return showMoment();
+  const turn = lastChangeOf(run, node, path, moment);
+  if (turn < 0) showMoment(); else selectTurn(turn, whyOf(field, turn));
+}
+
+function whyOf({ node, path }, turn) {
+  const steps = [];
   for (const step of causesOf(run, turn)) if (steps.push(step) === MOST_CAUSES) break;
-  selectTurn(turn, { node, path, steps });
+  return { node, path, steps };
 }
 
 // The field in hand; without one the first pinned one, of the node whose turn it was.
@@ -91,7 +99,8 @@ function aboutTurn({ turn, why }) {
   return [why ? question(why) : `${node} at ${seconds(turns.time[turn])}`,
     why ? listOfCauses(why, turn) : null,
     facts([
-      ['event', shortTurn(turn)], ['message', m === null ? null : link(titleOf(m), () => select({ kind: 'message', id: m }))],
+      ['event', markOfCause(turn) ? null : shortTurn(turn)], ['message', m === null ? null : link(titleOf(m), () => select({ kind: 'message', id: m }))],
+      ...marksOfTurn(turn).map(mark => [mark === markOfCause(turn) ? 'event' : 'outcome', link(mark.label, () => showIncident(incidentOfMark(mark)))]),
       ['sent', sent ? link(counted(sent, 'message'), () => select({ kind: 'message', id: turns.from[turn] })) : 'nothing'],
     ]), ...differencesOf(turn), ...(m === null ? [] : bodyElements(m))];
 }
@@ -120,20 +129,41 @@ function changedFields(before, difference, path = []) {
   return Object.keys(now ?? before ?? {}).map(key => ({ path: [key], old: before?.[key], now: now?.[key] }));
 }
 
+// The two turns whose states show what a turn did. A restart goes from the last state before the crash to the one after `init`,
+// or else to the first one. Without one, the node crashed again first.
+function turnsAround(turn) {
+  const { turns, messages, types } = run, node = turns.node[turn], own = turns.of[node], at = lastUntil(own, turn);
+  if (turns.cause[turn] !== START || at === 0) return [turn - 1, turn];
+  const hasState = t => stateAfter(turns, node, t) !== undefined, end = own.subarray(at + 1).findIndex(t => turns.cause[t] === END || turns.cause[t] === START);
+  const life = own.subarray(at, end < 0 ? own.length : at + 1 + end), init = life.findIndex(t => types[messages.type[turns.cause[t]]] === 'init');
+  return [own.subarray(0, at).findLast(hasState) ?? -1, life.subarray(Math.max(0, init)).find(hasState)];
+}
+
+// The difference between two states, in the form of a recorded one.
+function differenceOf(before, after) {
+  if (written(before) === written(after)) return undefined;
+  if (!isObject(before) || !isObject(after)) return after === undefined ? [] : [after];
+  const members = Object.keys({ ...before, ...after }).map(key => [key, differenceOf(before[key], after[key])]);
+  const changed = members.filter(([, difference]) => difference !== undefined);
+  return changed.length ? Object.fromEntries(changed) : undefined;
+}
+
 // Where many members of a field differ, the field is told as a whole.
 function changedShortly(turn) {
-  const before = stateBefore(run.turns, turn), after = stateAfter(run.turns, run.turns.node[turn], turn), all = changedFields(before, changeOf(run.turns, turn)), shown = [];
+  const [first, last] = turnsAround(turn), [before, after] = [first, last].map(t => stateAfter(run.turns, run.turns.node[turn], t));
+  const difference = run.turns.cause[turn] === START ? differenceOf(before, after) : changeOf(run.turns, turn), all = changedFields(before, difference), shown = [];
   for (const change of all) {
     const [key] = change.path, isMany = all.filter(({ path }) => path[0] === key).length > 3;
     if (!isMany) shown.push(change);
     else if (!shown.some(({ path }) => path[0] === key)) shown.push({ path: [key], old: before?.[key], now: after?.[key] });
   }
-  return { shown, after };
+  return { shown, after, difference };
 }
 const shortChange = turn => changeTexts(turn).join('; ');
 /** @param {number} turn @returns {boolean} */
-const isChangeUnknown = turn => run.turns.cause[turn] !== END && [turn - 1, turn].some(at => isStateOmitted(run.turns, run.turns.node[turn], at));
+const isChangeUnknown = turn => run.turns.cause[turn] !== END && turnsAround(turn).some(at => at === undefined || isStateOmitted(run.turns, run.turns.node[turn], at));
 function changeTexts(turn) {
+  if (!run.turns.ofChange.length) return [];
   if (isChangeUnknown(turn)) return ['changes not recorded'];
   const text = value => value === undefined ? 'unset' : clipped(typeof value === 'object' ? compact(value) : told(value), 120);
   const describe = ({ path, old, now, from }) => {
@@ -148,16 +178,17 @@ function changeTexts(turn) {
 
 // A node's state before and after a turn: what differs, and folded what does not.
 function differencesOf(turn) {
-  const { turns } = run, node = nodeOfTurn(turn), change = changeOf(turns, turn);
+  const { turns } = run, node = nodeOfTurn(turn), isRestart = turns.cause[turn] === START && turns.of[turns.node[turn]][0] !== turn;
+  if (!turns.ofChange.length) return [];
   if (isChangeUnknown(turn)) return [make('p', { class: 'note' }, `The changes to the state of ${node} were not recorded here.`)];
-  if (change === undefined) return run.turns.changes.starts[1] ? [make('p', { class: 'note' }, `The state of ${node} did not change.`)] : [];
-  const { shown, after } = changedShortly(turn);
+  const { shown, after, difference: change } = changedShortly(turn);
+  if (change === undefined) return [make('p', { class: 'note' }, `The state of ${node} ${isRestart ? 'is the same as before the crash' : 'did not change'}.`)];
   const text = value => value === undefined ? '–' : clipped(told(value), 300);
   const rows = shown.map(({ path, old, now, from }) => make('tr', {}, make('th', { scope: 'row' }, `${nameOfField(path)}${from === undefined ? '' : ` from ${from}`}`),
     make('td', { class: 'old' }, from !== undefined && !old?.length ? '–' : text(old)), make('td', { class: 'new' }, from !== undefined && !now.length ? '–' : text(now))));
   const same = Object.entries(typeof after === 'object' && after !== null ? after : {}).filter(([key]) => !touches(change, [key]));
   return [
-    make('table', { class: 'differences' }, make('tr', {}, make('th', {}, node), make('th', {}, 'before'), make('th', {}, 'after')), ...rows),
+    make('table', { class: 'differences' }, make('tr', {}, make('th', {}, node), make('th', {}, isRestart ? 'before the crash' : 'before'), make('th', {}, isRestart ? 'after the restart' : 'after')), ...rows),
     same.length ? make('details', {}, make('summary', {}, `${counted(same.length, 'unchanged field')}`), make('pre', {}, same.map(([key, value]) => `${key}: ${clipped(told(value), 300)}`).join('\n'))) : null,
   ];
 }

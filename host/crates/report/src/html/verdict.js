@@ -20,25 +20,26 @@ function showVerdict() {
   const subject = about.nodes.length ? `${about.subject} on ${counted(about.nodes.length, 'node')}` : about.subject;
   $('#headline h1').textContent = [about.workload, subject, run.hasTimes && elapsed(run.begin, run.end), !run.imported && `seed ${about.seed}`].filter(Boolean).join(' · ');
   const first = results['valid?'] !== true && findings.find(({ kind, isWarning, isUnjudged }) => !isWarning || isUnjudged || kind === 'nothing-judged');
-  $('#headline p').append(...first ? [make('b', {}, `${first.title}: `), first.text] : [doubt ? `No anomalies found, but ${doubt}.` : usual]);
+  $('#headline p').append(...first ? [make('b', {}, `${first.title}: `), ...withCode(first.text)] : withCode(doubt ? `No anomalies found, but ${doubt}.` : usual));
   document.title = `${about.workload}: ${word.toLowerCase()}`;
   showChecks();
   showTargets();
-  showFigures(results);
+  showFigures();
   showRun(about);
 }
 
-function showFigures({ stats, availability, net, perf, workload }) {
+function showFigures() {
+  const { stats, availability, net, perf, workload } = isFiltered() ? filteredResults() : run.results;
   const tile = (name, figure, small) => make('div', {}, make('dt', {}, name), make('dd', {}, figure, small ? make('small', {}, ` ${small}`) : null));
   const staged = stats['staged-count'] ?? 0, others = [[stats['fail-count'], 'failed'], [stats['info-count'] - staged, 'unknown'], [staged, 'injected client crashes']].filter(([count]) => count).map(([count, what]) => `${count.toLocaleString('en')} ${what}`);
   const tiles = [
-    tile('operations', (stats.count - staged).toLocaleString('en'), others.join(', ') || 'all ok'),
-    tile('availability', `${+(availability['ok-fraction'] * 100).toFixed(2)}%`),
+    tile('operations', (stats.count - staged).toLocaleString('en'), others.join(', ') || (stats.count ? 'all ok' : '')),
+    tile('availability', availability ? `${+(availability['ok-fraction'] * 100).toFixed(2)}%` : '–'),
   ];
-  if (run.connections.length) tiles.push(tile('connections', run.connections.length.toLocaleString('en'), counted(run.messages.segmentCount, 'segment')));
+  if (run.connections.length && !isFiltered()) tiles.push(tile('connections', run.connections.length.toLocaleString('en'), counted(run.messages.segmentCount, 'segment')));
   if (net) tiles.push(
     tile('messages', net.all['msg-count'].toLocaleString('en'), `${net.servers['msg-count'].toLocaleString('en')} between nodes`),
-    tile('messages per op', Number(net.servers['msgs-per-op'] ?? 0).toFixed(2), 'between nodes'));
+    tile('messages per op', net.servers['msgs-per-op']?.toFixed(2) ?? '–', 'between nodes'));
   const stable = workload['stable-latencies'];
   if (stable) tiles.push(tile('stable latency', `${stable['0.5']} ms`, `median, max ${stable['1']} ms`));
   if (workload['lost-count'] !== undefined && workload['attempt-count'] !== undefined) tiles.push(tile('lost', workload['lost-count'].toLocaleString('en'), `of ${workload['attempt-count'].toLocaleString('en')}`));
@@ -46,7 +47,9 @@ function showFigures({ stats, availability, net, perf, workload }) {
   const table = latencies.length ? make('table', {},
     make('tr', {}, ...['latency (ms)', ...QUANTILES].map(name => make('th', {}, name))),
     ...latencies.map(([f, quantiles]) => make('tr', {}, make('td', {}, f), ...['0.5', '0.95', '0.99', '1'].map(q => make('td', {}, quantiles[q].toFixed(1)))))) : null;
-  $('#figures').append(make('dl', { class: 'tiles' }, ...tiles), table ?? '');
+  const chosen = [['node', run.names[filter.node]], ['type', run.types[filter.type]], ['key', filter.key]].filter(([, value]) => value);
+  $('#figures .count').textContent = chosen.map(pair => pair.join(' ')).join(', ');
+  $('#figures > div').replaceChildren(make('dl', { class: 'tiles' }, ...tiles), table ?? '');
 }
 
 function showRun(about) {
@@ -67,11 +70,12 @@ function showRun(about) {
 
 async function copied(text) {
   try { await navigator.clipboard.writeText(text); return true; } catch { /* a file:// page may have no clipboard */ }
-  const area = make('textarea', {}, text);
+  const area = make('textarea', {}, text), focused = document.activeElement;
   document.body.append(area);
   area.select();
   const done = document.execCommand('copy');
   area.remove();
+  focused.focus();
   return done;
 }
 
@@ -87,8 +91,8 @@ function facts(pairs) {
 const link = (text, then) => make('button', { type: 'button', onclick: then }, text);
 
 function showDetail() {
-  const detail = $('#detail'), about = { message: aboutMessage, op: aboutOp, log: aboutLog, connection: aboutConnection };
-  const content = selection && (selection.turn !== undefined ? aboutTurn(selection) : about[selection.kind]?.(selection.id));
+  const detail = $('#detail'), about = { message: aboutMessage, op: aboutOp, log: aboutLog, connection: aboutConnection, fault: aboutFault, mark: aboutMark };
+  const content = selection && (about[selection.kind]?.(selection.id) ?? (selection.turn !== undefined && aboutTurn(selection)));
   detail.hidden = !content;
   if (!content) return;
   const [title, ...parts] = content;
@@ -117,6 +121,7 @@ function aboutOp(o) {
 }
 
 function aboutLog(l) {
-  const { logs } = run;
-  return [`${run.about.nodes[logs.node[l]]} at ${seconds(logs.time[l])}`, make('pre', {}, logs.texts.get(l))];
+  const { logs } = run, turn = turnOfSelection({ kind: 'log', id: l });
+  return [`${run.about.nodes[logs.node[l]]} at ${seconds(logs.time[l])}`, make('pre', {}, logs.texts.get(l)),
+    facts([['state after', turn < 0 ? null : link(shortTurn(turn), () => selectTurn(turn))]])];
 }

@@ -1,11 +1,10 @@
-// What all panes share: the span of time that is shown, what is selected, the filter, the colours, and the canvas a pane
+// What all panes share: the span of time that is shown, what is selected, the colours, and the canvas a pane
 // draws on. A pane says what it draws and what lies under a point; the rest is here.
 
 let run;
 const view = { from: 0, to: 1, least: 0, most: 1 };
 const LEFT = 104, RIGHT = 18;   // a scroll bar has room on the right
-const filter = { node: -1, type: -1, key: '', setUp: false, idle: true, hits: null };
-let selection = null;           // { kind: 'message' | 'op' | 'log' | 'connection' | 'turn' | 'finding', id }, with the `turn` of a node if one is in hand
+let selection = null;           // { kind: 'message' | 'op' | 'log' | 'connection' | 'turn' | 'finding' | 'fault' | 'mark', id }, with the `turn` of a node if one is in hand
 let related = null;             // what belongs to the selection: see relate()
 let marks = [];                 // numbered moments of the finding in hand
 const panes = [];
@@ -39,6 +38,10 @@ function duration(ms) {
 }
 const clipped = (text, most) => text.length > most ? text.slice(0, Math.max(0, most - 1)) + '…' : text;
 
+const literally = text => text.replace(/[.*+?^${}()|[\]\\]/g, '\\$&');   // in a regular expression
+// A sentence of the host, whose backticks enclose code.
+const withCode = text => text.split(/`([^`]+)`/).map((part, n) => n % 2 ? make('code', {}, part) : part);
+
 const colours = {};
 function takeColours() {
   const style = getComputedStyle(document.documentElement);
@@ -64,13 +67,19 @@ function show(from, to) {
   draw();
 }
 const showAll = () => show(view.least, view.most);
-// What one looks at, if it is in sight: what is selected, or the moment of the finding in hand; else the middle.
-function attention() {
+// Where the selection is on the axis, or null.
+function positionOfSelection() {
   const { ops, messages, logs, turns } = run, { kind, id, turn } = selection ?? {};
-  const time = turn !== undefined ? turns.time[turn]
-    : kind === 'message' ? (messages.fate[id] === FLYING ? messages.sent[id] : (messages.sent[id] + messages.ended[id]) / 2)
-      : kind === 'op' ? (ops.invoked[id] + endOfOp(id)) / 2
-        : kind === 'log' ? logs.time[id] : kind === 'finding' ? partInHand?.time ?? findings[id].time : null;
+  if (turn !== undefined) return turns.time[turn];
+  return {
+    message: () => messages.fate[id] === FLYING ? messages.sent[id] : (messages.sent[id] + messages.ended[id]) / 2,
+    op: () => (ops.invoked[id] + endOfOp(id)) / 2, log: () => logs.time[id], finding: () => partInHand?.time ?? findings[id].time,
+    fault: () => run.bands[id].from, mark: () => run.marks[id].position,
+  }[kind]?.() ?? null;
+}
+// What one looks at: the selection if it is in sight, or else the middle.
+function attention() {
+  const time = positionOfSelection();
   return time !== null && time >= view.from && time <= view.to ? time : (view.from + view.to) / 2;
 }
 function zoom(factor, at = attention()) { show(at - (at - view.from) * factor, at + (view.to - at) * factor); }
@@ -142,7 +151,7 @@ class Pane {
     this.legend.replaceChildren(...items.map(([text, colour, shape = '']) => {
       const swatch = make('i', { class: shape });
       if (shape === 'none') return make('span', {}, text);
-      swatch.style[shape === '' || shape === 'dash' ? 'borderTopColor' : 'background'] = `var(--${colour})`;
+      swatch.style[['', 'dash', 'ring'].includes(shape) ? 'borderColor' : 'background'] = `var(--${colour})`;
       return make('span', {}, swatch, text);
     }));
   }
@@ -201,6 +210,7 @@ function handle(canvas, pane) {
     held = null;
     if (wasClick && x >= LEFT) select(pane.under?.(x, y, pane.area) ?? null);
   });
+  canvas.addEventListener('pointercancel', () => { held = null; });
   canvas.addEventListener('pointerleave', () => { pointAt(null); hideTip(); });
   canvas.addEventListener('dblclick', event => zoom(0.25, pane.area.time(place(event)[0])));
   canvas.addEventListener('wheel', event => wheel(event, pane.area.time(place(event)[0])), { passive: false });
@@ -220,7 +230,7 @@ function showTip(event, [title, ...lines]) {
   tip.replaceChildren(make('b', {}, title), ...lines.map(line => make('span', {}, line)), code ? make('code', {}, clipped(code, 700)) : '');
   tip.hidden = false;
   const box = tip.getBoundingClientRect();
-  tip.style.left = Math.min(event.clientX + 14, innerWidth - box.width - 8) + 'px';
+  tip.style.left = Math.max(0, Math.min(event.clientX + 14, innerWidth - box.width - 8)) + 'px';
   tip.style.top = (event.clientY + 18 + box.height > innerHeight ? event.clientY - box.height - 12 : event.clientY + 18) + 'px';
 }
 function hideTip() { $('#tip').hidden = true; }
@@ -297,37 +307,4 @@ function pastOf(end, participant, begin, related, visit) {
     else if (events.kind[e] === 0 && wanted[m] && touched[messages.src[m]] < 0) touched[messages.src[m]] = e;
   }
   if (related) touched.forEach((e, name) => { if (e >= 0) related.until.set(name, events.time[e]); });
-}
-
-// The filter
-
-const passes = m => matchesFilters(m) && (filter.idle || !run.messages.idle[m] || related?.of[m] === 3 || isSegmentOfOp(m));
-const isSegmentOfOp = m => selection?.kind === 'op' && related?.of[m] && isSegment(m);
-// The node filter includes a node's client program.
-const concernsNode = name => filter.node < 0 || name === filter.node || name === run.clientProgramOf[filter.node];
-function matchesFilters(m) {
-  if (run.messages.setUp[m] && !filter.setUp) return false;
-  if (!concernsNode(run.messages.src[m]) && !concernsNode(run.messages.dest[m])) return false;
-  if (filter.type >= 0 && run.messages.type[m] !== filter.type) return false;
-  return !filter.hits || filter.hits.messages[m] === 1;
-}
-const opPasses = o => (filter.node < 0 || [nodeOfOp(o), CLIENT_PROGRAM + nodeOfOp(o)].includes(run.names[filter.node])) && (!filter.hits || filter.hits.ops[o] === 1);
-const nodeOfOp = o => run.about.nodes[run.ops.process[o] % run.about.concurrency % run.about.nodes.length] ?? null;
-
-// A key in any of the forms the workloads give it: `"key": 5`, `[5, …]` as a register's operation, `["r", 5, …]` in a
-// transaction, `"5": …` in a map of logs.
-function filterByKey(key) {
-  filter.hits = null;
-  filter.key = key;
-  if (!key) return;
-  const quoted = key.replace(/[.*+?^${}()|[\]\\]/g, '\\$&'), value = `"?${quoted}"?`;
-  const pattern = new RegExp(`"key":${value}[,}]|^\\[${value},|\\["(?:r|w|append|send|poll)",${value},|"${quoted}":`);
-  const { messages, ops } = run;
-  filter.hits = { messages: new Uint8Array(messages.count), ops: new Uint8Array(ops.count) };
-  for (let m = 0; m < messages.count; m++) filter.hits.messages[m] = pattern.test(messages.bodies.raw(m)) ? 1 : 0;
-  for (let o = 0; o < ops.count; o++) {
-    filter.hits.ops[o] = pattern.test(ops.texts.raw(3 * o)) || pattern.test(ops.texts.raw(3 * o + 1)) ? 1 : 0;
-    // A reply does not name its key: it belongs to its request.
-    if (filter.hits.ops[o]) for (const m of ops.messages[o] ?? []) filter.hits.messages[m] = 1;
-  }
 }

@@ -62,6 +62,7 @@ fn recording(messages: Journal, log: &str) -> Recording {
         messages,
         exchanges: Default::default(),
         faults: vec![serde_json::from_str::<Span>(kill).unwrap()],
+        lifecycle: Vec::new(),
         logs: vec![Log::Text(String::new()), Log::Text(log.to_owned())],
         turns: Vec::new(),
         why: None,

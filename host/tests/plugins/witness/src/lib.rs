@@ -1,6 +1,7 @@
 //! An account that can be overdrawn, which its assertions say it cannot. Told to meddle, it sends a message whenever somebody
 //! looks at its state. `--set hoard=BYTES` has its state grow by so much with every request, `--set awkward=NODE` has one that
-//! JSON cannot have on this node, and with `--set brittle=true` it dies of being overdrawn.
+//! JSON cannot have on this node, and with `--set brittle=true` it dies of being overdrawn. With `--set chatty=true` it logs each
+//! balance.
 
 use std::collections::BTreeMap;
 
@@ -59,6 +60,9 @@ impl Handler for Account {
                 account.hoard.resize(length, 1);
                 account.balance += delta;
                 let balance = account.balance;
+                if node.settings().get_or("chatty", false)? {
+                    eprintln!("the balance is {balance}");
+                }
                 assert!(balance >= 0 || !is_brittle, "overdrawn");
                 assert::always!(balance >= 0, "the account is not overdrawn", {"balance": balance, "delta": delta});
                 if is_even(balance) && is_even(delta as i32) && balance == 1000 {
