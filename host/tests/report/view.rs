@@ -107,6 +107,7 @@ fn search_finds_any_displayed_text_in_any_letter_case() {
         ("BROADCAST 7 → OK", "process 0: broadcast 7"),
         ("N1 → n2 broadcast", "dropped by the network"),
         ("Message: 7", "\"message\":7"),
+        ("Sent at 1.002 s, lost", "dropped by the network"),
         ("values 0 → 1", "values"),
         ("Crash, Disk Wiped", "n1: crash, disk wiped"),
         ("n2 cannot receive from n1", "from 0.200 s to 0.400 s"),

@@ -317,7 +317,8 @@ function fateOf(m) {
   return again ? `${fate}; duplicate ${again.lost ? 'lost' : 'received'} at ${seconds(again.time)}` : fate;
 }
 const titleOf = m => `${run.names[run.messages.src[m]]} → ${run.names[run.messages.dest[m]]}  ${labelOf(m)}`;
-const tellMessage = ({ id: m }) => [titleOf(m), `sent at ${seconds(run.messages.sent[m])}, ${fateOf(m)}`, summaryOf(m)];
+const journeyOf = m => `sent at ${seconds(run.messages.sent[m])}, ${fateOf(m)}`;
+const tellMessage = ({ id: m }) => [titleOf(m), journeyOf(m), summaryOf(m)];
 
 // The next or previous message, for those who do without a mouse.
 function stepMessage(by) {

@@ -13,17 +13,31 @@ function patternOf(text) {
   return new RegExp(tokens.map((token, n) => gap(n) + literally(token)).join(''), 'iu');
 }
 
+// Gives the texts of a message that may match. Writing them all would take seconds in a long run, so the words of the search are
+// first sought in what is at hand: the stored body, and the fate of the first message that ended alike.
+function messageReader(text, pattern) {
+  const { messages, turns, names } = run, wordsIn = (text, letters) => (text.match(letters) ?? []).map(word => new RegExp(word, 'i'));
+  const words = wordsIn(text, /\w+/g), fateWords = wordsIn(text, /[a-z]{3,}/gi), titles = new Map(), fates = new Map();
+  const once = (known, key, find) => known.get(key) ?? known.set(key, find()).get(key);
+  return m => {
+    const label = labelOf(m), src = names[messages.src[m]], dest = names[messages.dest[m]], isHandled = turns.handled[m] >= 0, body = messages.bodies.raw(m);
+    const title = once(once(titles, label, () => new Map()), 2 * (messages.src[m] * names.length + messages.dest[m]) + isHandled, () =>
+      [`${src} → ${dest} ${label}`, `${isHandled ? `${dest} handled ` : ''}${label} from ${src}`, `${label} to ${dest}`].filter(text => pattern.test(text)));
+    if (title.length) return title;
+    const mayBeFate = messages.again.has(m) || once(fates, 3 * messages.reason[m] + messages.fate[m], () => fateWords.every(word => word.test(journeyOf(m))));
+    const mayBeBody = isSegment(m) || words.every(word => word.test(body));
+    return [...mayBeFate ? [journeyOf(m)] : [], ...mayBeBody ? [messages.bodies.get(m), summaryOf(m)] : []];
+  };
+}
+
 // For each kind of selection: how many there are, and the position and the texts of one that passes the filter.
-function searchable() {
-  const { ops, messages, logs, turns, names, about } = run, all = incidents(), firstChange = lower(turns.ofChange, turnAt(turns, view.from));
+function searchable(text, pattern) {
+  const { ops, messages, logs, turns, about } = run, all = incidents(), firstChange = lower(turns.ofChange, turnAt(turns, view.from));
   const isDescribed = t => turns.ofChange.length <= MOST_DESCRIBED || (turns.change[t] >= firstChange && turns.change[t] < firstChange + MOST_DESCRIBED);
   const textsOfTurn = t => [
     turns.cause[t] < 0 ? shortTurn(t) : '', turns.change[t] < 0 ? '' : turns.changes.get(turns.change[t]), isDescribed(t) && turns.change[t] >= 0 ? shortChange(t) : '',
   ];
-  const textsOfMessage = m => {
-    const label = labelOf(m), src = names[messages.src[m]], dest = names[messages.dest[m]];
-    return [`${src} → ${dest} ${label}`, `${turns.handled[m] < 0 ? '' : `${dest} handled `}${label} from ${src}`, `${label} to ${dest}`, fateOf(m), summaryOf(m), messages.bodies.get(m)];
-  };
+  const textsOfMessage = messageReader(text, pattern);
   return [
     [all.length, n => [all[n], all[n].position, [tellIncident(all[n]).join(' ')]]],
     [ops.count, id => opPasses(id) && [{ kind: 'op', id }, ops.invoked[id], [...tellOp({ id }), ops.names.get(id), ops.argument(id)]]],
@@ -44,7 +58,7 @@ function matchingElements(elements, pattern) {
 
 function findAll(text) {
   const pattern = patternOf(text), hits = [];
-  for (const [count, read] of searchable()) {
+  for (const [count, read] of searchable(text, pattern)) {
     for (let n = 0, most = hits.length + MOST_HITS; n < count && hits.length < most; n++) {
       const [target, position, texts] = read(n) || [];
       if (texts?.some(text => pattern.test(text))) hits.push({ target, time: clockAt(position) });
