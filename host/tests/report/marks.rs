@@ -279,10 +279,13 @@ fn the_warning_of_a_swap_has_its_own_title_and_shows_code_as_code() {
         {"at":0.2,"fault":"swap-to","nodes":["n1"],"build":1},
         {"at":0.3,"fault":"swap-to","nodes":["n1"],"build":1,"force":true}]}"#;
     let mut browser = opened(&replay(scenario, &[]));
-    let marks = json!([["swap to unique-ids refused at 0.200 s", "swap to unique-ids at 0.300 s"]]);
+    let marks = json!([[
+        "swap to build 1 (unique-ids) refused at 0.200 s",
+        "swap to build 1 (unique-ids) at 0.300 s"
+    ]]);
     assert_eq!(lane_marks(&mut browser), marks);
     assert!(
-        browser.text("#timeline").contains("0.200 s  n1: swap to unique-ids refused"),
+        browser.text("#timeline").contains("0.200 s  n1: swap to build 1 (unique-ids) refused"),
         "{}",
         browser.text("#timeline")
     );

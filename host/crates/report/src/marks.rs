@@ -1,8 +1,6 @@
 //! Chooses what reports draw besides messages and operations: the faults that had an effect, and a labelled
 //! mark for each change in a node's life.
 
-use std::path::Path;
-
 use glomers_simulator::inspection::turns::Turn;
 use glomers_simulator::lifecycle::{Change, Kind};
 use glomers_simulator::nemesis::{Span, describe_named};
@@ -60,7 +58,7 @@ pub(super) fn faults(recording: &Recording) -> impl Iterator<Item = &Span> {
 pub(super) fn of(recording: &Recording) -> Vec<Mark<'_>> {
     let marks = recording.lifecycle.iter().map(|change| {
         let Change { time_ns, node, kind, plugin, text, .. } = change;
-        let (plugin, fault) = (plugin.as_deref().map(short_name), fault_of(recording, change));
+        let (plugin, fault) = (plugin.as_deref(), fault_of(recording, change));
         let loss = fault.and_then(|fault| fault.losses.get(&recording.about.nodes[*node]));
         let note = loss
             .filter(|_| *kind == Kind::Kill)
@@ -85,11 +83,6 @@ fn label(kind: Kind, plugin: Option<&str>, fault: Option<&Span>) -> String {
         (Kind::Rollback, _) => format!("crash, rolled back{to}"),
         (Kind::Degradation, _) => format!("{} crashed, no rollback", plugin.unwrap_or("new plugin")),
     }
-}
-
-/// A plugin's name without its directory and extension.
-fn short_name(plugin: &str) -> &str {
-    Path::new(plugin).file_name().and_then(|name| name.to_str()).unwrap_or(plugin).trim_end_matches(".wasm")
 }
 
 fn crash_label(fault: &Span) -> Option<&'static str> {

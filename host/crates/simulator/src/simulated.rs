@@ -30,7 +30,7 @@ use super::log::{Line, Log};
 use super::nemesis::{Skew, SwapMode, SwapOrder};
 use super::programs::clock::Clock;
 use super::random::{Seed, Stream};
-use super::versions::{Builds, Versions};
+use super::versions::{Builds, Versions, short_name};
 
 /// The wall clock at the beginning of every run: 2000-01-01T00:00:00Z.
 const EPOCH_NS: u64 = 946_684_800 * 1_000_000_000;
@@ -320,7 +320,7 @@ impl<'p> SimulatedCluster<'p> {
 
     fn name_of(&self, hash: [u8; 32]) -> Option<String> {
         let named = self.plugin_names.iter().find(|(other, _)| *other == hash);
-        named.map(|(_, name)| (*name).to_owned()).or_else(|| self.builds.name_of(hash))
+        self.builds.name_of(hash).or_else(|| named.map(|(_, name)| short_name(name)))
     }
 
     /// Runs one event on a node, unless the node is down.

@@ -1,6 +1,7 @@
 //! Clusters whose nodes run different versions of a plugin.
 
 use std::fmt;
+use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use glomers_runtime::guest::Plugin;
@@ -27,6 +28,12 @@ impl PartialEq for Version {
 }
 
 impl Eq for Version {}
+
+/// A plugin's name without its directory and extension.
+pub(crate) fn short_name(plugin: &str) -> String {
+    let name = Path::new(plugin).file_name().and_then(|name| name.to_str());
+    name.unwrap_or(plugin).trim_end_matches(".wasm").to_owned()
+}
 
 /// The plugins that a run uses in addition to the main one, for mixed versions and upgrades.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -61,9 +68,10 @@ impl Builds {
         Some(self.lock().iter().position(|build| build.plugin.version() == hash)? + 1)
     }
 
-    /// The name of the first build with this hash.
+    /// Names the first build with this hash. The builds of a shell differ only in their numbers.
     pub(crate) fn name_of(&self, hash: [u8; 32]) -> Option<String> {
-        Some(self.lock().iter().find(|build| build.plugin.version() == hash)?.name.clone())
+        let number = self.number_of(hash)?;
+        Some(format!("build {number} ({})", short_name(&self.lock()[number - 1].name)))
     }
 
     /// All builds, in order.

@@ -18,6 +18,7 @@ use crate::journal::MessageId;
 use crate::lifecycle::{self, Change};
 use crate::network::{DropReason, Receiver};
 use crate::offence::Kind as Offending;
+use crate::versions::short_name;
 
 impl Loop<'_> {
     /// Processes the nodes' pending output, and attributes it to `cause`.
@@ -73,7 +74,7 @@ impl Loop<'_> {
             let kind = if outcome.is_ok() { lifecycle::Kind::Swap } else { lifecycle::Kind::Refusal };
             incidents.lifecycle.push(Change {
                 cause: Some(cause),
-                plugin: cluster.requested_plugin(node).or_else(|| test.faults.successor().map(str::to_owned)),
+                plugin: cluster.requested_plugin(node).or_else(|| test.faults.successor().map(short_name)),
                 text: outcome.clone().unwrap_or_else(|reason| reason),
                 ..Change::new(world.now_ns, node, kind)
             });
