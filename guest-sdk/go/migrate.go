@@ -36,7 +36,7 @@ import (
 // produce, such as an int. To reset a field in a swap, tag it `json:"-"`.
 //
 // JSON has no references, so a pointer or a map that occurs twice becomes two copies, unless main or the handler of "init" shares
-// it in the same way. Tests and swaps warn of that.
+// it in the same way. Such a swap is refused.
 //
 // A [time.Time] keeps its monotonic reading and its location, so it compares as it would without the swap.
 //

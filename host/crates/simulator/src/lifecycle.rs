@@ -1,6 +1,8 @@
 //! What has happened to each node's process and plugin. A [fault](crate::nemesis::Span) is only a request: a
 //! node that is down does not crash again, and a swap can wait, be refused or never happen.
 
+use std::path::Path;
+
 use serde::{Deserialize, Serialize};
 
 use crate::inspection::turns::Cause;
@@ -51,4 +53,10 @@ impl Change {
     pub fn new(time_ns: u64, node: usize, kind: Kind) -> Change {
         Change { time_ns, node, kind, cause: None, plugin: None, text: String::new() }
     }
+}
+
+/// A plugin's name without its directory and extension.
+pub(crate) fn short_name(plugin: &str) -> String {
+    let name = Path::new(plugin).file_name().and_then(|name| name.to_str());
+    name.unwrap_or(plugin).trim_end_matches(".wasm").to_owned()
 }

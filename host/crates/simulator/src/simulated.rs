@@ -26,11 +26,12 @@ use super::Test;
 use super::cluster::{Cluster, Condition, Death, Delivery, Output, SwapIncident, Written};
 use super::disks::SimulatedDisk;
 use super::inspection::assertions::Said;
+use super::lifecycle::short_name;
 use super::log::{Line, Log};
 use super::nemesis::{Skew, SwapMode, SwapOrder};
 use super::programs::clock::Clock;
 use super::random::{Seed, Stream};
-use super::versions::{Builds, Versions, short_name};
+use super::versions::{Builds, Versions};
 
 /// The wall clock at the beginning of every run: 2000-01-01T00:00:00Z.
 const EPOCH_NS: u64 = 946_684_800 * 1_000_000_000;

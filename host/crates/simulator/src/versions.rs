@@ -1,10 +1,11 @@
 //! Clusters whose nodes run different versions of a plugin.
 
 use std::fmt;
-use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use glomers_runtime::guest::Plugin;
+
+use crate::lifecycle::short_name;
 
 /// A compiled plugin, and the name by which the user chose it.
 #[derive(Clone)]
@@ -28,12 +29,6 @@ impl PartialEq for Version {
 }
 
 impl Eq for Version {}
-
-/// A plugin's name without its directory and extension.
-pub(crate) fn short_name(plugin: &str) -> String {
-    let name = Path::new(plugin).file_name().and_then(|name| name.to_str());
-    name.unwrap_or(plugin).trim_end_matches(".wasm").to_owned()
-}
 
 /// The plugins that a run uses in addition to the main one, for mixed versions and upgrades.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -15,10 +15,9 @@ use crate::decisions::planner::Observation;
 use crate::inspection::assertions::Outcome;
 use crate::inspection::turns::Cause;
 use crate::journal::MessageId;
-use crate::lifecycle::{self, Change};
+use crate::lifecycle::{self, Change, short_name};
 use crate::network::{DropReason, Receiver};
 use crate::offence::Kind as Offending;
-use crate::versions::short_name;
 
 impl Loop<'_> {
     /// Processes the nodes' pending output, and attributes it to `cause`.
