@@ -245,6 +245,22 @@ fn a_restart_shows_the_fields_that_it_changed() {
     no_complaints(&browser);
 }
 
+#[test]
+#[ignore = "suite: browser"]
+fn details_give_a_clock_s_error_and_the_place_where_long_lists_differ() {
+    let scenario = r#"{"plugin":{"name":"echo"},"test":"-w echo --nodes n1,n2 --time-limit 1","schedule":[
+        {"at":0.1,"node":"n1","f":"echo","value":"a"},
+        {"at":0.2,"until":0.4,"fault":"skew","clocks":{"n2":{"offset-ms":-4000}}}]}"#;
+    let mut browser = opened(&replay(scenario, &[]));
+    browser.click("#faults .fault button");
+    assert!(browser.text("#detail").contains("n2: 4000 ms behind"), "{}", browser.text("#detail"));
+    let lost = browser.eval(
+        "fromFirstChange({ path: ['list'], old: [...Array(502).keys()], now: [...Array(500).keys()] })",
+    );
+    assert_eq!(lost, json!({"path": ["list"], "old": [500, 501], "now": [], "from": 500}));
+    no_complaints(&browser);
+}
+
 const THREE_NODES: &str = "-w echo --plugin echo --node-count 3 --rate 2 --time-limit 20 --nemesis partition --nemesis-interval 0.5 --seed 1";
 
 #[test]

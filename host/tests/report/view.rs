@@ -68,6 +68,12 @@ fn counts_and_latencies_follow_the_filter() {
             figures.contains(&format!("node {name}")) && figures.contains(&format!("operations\n{all}\n")),
             "{figures}"
         );
+        let between = figures.lines().find_map(|line| line.trim().strip_suffix(" between nodes")).unwrap();
+        let links = browser.text("#pane-links .status");
+        assert!(
+            links.replace(',', "").starts_with(&format!("{} messages", between.replace(',', ""))),
+            "{links}"
+        );
         let reads = figures.lines().find(|line| line.starts_with("read\t")).expect("a row");
         assert!(reads.ends_with(&format!("\t{slowest_ms:.1}")), "{slowest_ms}: {reads}");
         for (pane, words) in [
@@ -250,6 +256,10 @@ fn the_keyboard_reads_a_fault_and_never_drops_the_focus() {
         {"at":0.1,"node":"n1","f":"broadcast","value":7},
         {"at":0.2,"until":0.45,"fault":"partition","isolated":["n2"]}]}"#;
     let mut browser = opened(&replay(scenario, &["--inspect"]));
+    tab_to(&mut browser, "#skip");
+    browser.press("Enter");
+    assert!(has_focus(&mut browser, "#overview"));
+    browser.eval("$('#skip').focus()");
     tab_to(&mut browser, "#faults button");
     assert_eq!(browser.text(":focus"), "partition from 0.200 s to 0.450 s\nn1 | n2");
     browser.press("Enter");

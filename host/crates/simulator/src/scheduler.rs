@@ -123,6 +123,11 @@ impl<E> Scheduler<E> {
         next.map(|planned| planned.event)
     }
 
+    /// The future events, in no particular order.
+    pub fn events(&self) -> impl Iterator<Item = &E> {
+        self.heap.iter().chain(self.queues.iter().flatten()).map(|planned| &planned.event)
+    }
+
     /// How many events have been planned so far.
     pub fn planned(&self) -> u64 {
         self.planned

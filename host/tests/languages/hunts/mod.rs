@@ -116,8 +116,10 @@ fn a_hunt_restarts_nodes_that_hold_much_data() {
 #[ignore = "suite: js-hunts"]
 fn a_hunt_has_no_faults_before_its_load() {
     with_language("js", |_| {
-        let hunt = Project::new("calls-in-setup", "broadcast", false).hunt("--runs 64 --time-limit 2");
-        assert_eq!((&hunt["verdict"], &hunt["undecided"]), (&json!("valid"), &json!(0)), "{hunt}");
+        for (name, workload) in [("calls-in-init", "unique-ids"), ("calls-in-setup", "broadcast")] {
+            let hunt = Project::new(name, workload, false).hunt("--runs 64 --time-limit 2");
+            assert_eq!((&hunt["verdict"], &hunt["undecided"]), (&json!("valid"), &json!(0)), "{hunt}");
+        }
     });
 }
 

@@ -180,8 +180,13 @@ function aboutBand({ family, effect, nodes }) {
   if (run.imported) return effect && run.about.nodes.length ? aboutCut(effect[1]) : '';
   if (family === 'operator') return Object.entries(effect).map(([node, action]) => `${action} ${node}`).join(', ');
   if (family === 'restore') return Object.entries(effect).map(([node, disk]) => `${node}: ${disk}`).join(', ');
+  if (family === 'skew') return Object.entries(effect).map(([node, error]) => `${node}: ${aboutClock(error)}`).join(', ');
   if (family === 'service' && nodes.size) return `${[...nodes].join(' ')}: ${Object.values(effect)[0]}`;
   return family === 'partition' ? aboutCut(Array.isArray(effect) ? effect[1] ?? {} : {}) : [...nodes].join(' ');
+}
+
+function aboutClock({ 'offset-ms': offset, 'gain-ppm': gain }) {
+  return `${Math.abs(offset)} ms ${offset < 0 ? 'behind' : 'ahead'}${gain ? ` and ${Math.abs(gain) / 1e4}% ${gain < 0 ? 'slow' : 'fast'}` : ''}`;
 }
 
 // `refused` has for each node those that it does not hear. Groups, where nodes hear their own group and nobody else;

@@ -91,6 +91,7 @@ function applyFilters() {
   showFilters();
   showFigures();
   listFaults();
+  $('#pane-links')?.replaceWith(linksSection());
   setSearch(search.text, -1);
   draw();
 }

@@ -1,4 +1,4 @@
-// The messages between servers, counted by type and by link. The counts come from traffic/routes.rs.
+// The messages between servers, counted by type and by link. Without a filter, the counts come from traffic/routes.rs.
 // biome-ignore-all lint/correctness/noUnusedVariables: the scripts of the page share their globals.
 
 /** A larger cluster gets a list of its busiest links instead of a matrix. */
@@ -18,15 +18,24 @@ function shareText(part, whole) {
   return share === 0 && part > 0 ? 'under 1%' : share === 100 && part < whole ? 'over 99%' : `${share}%`;
 }
 
+/** The counts of `run.flow` for the messages that pass the filter. */
+function filteredFlow() {
+  const { messages, names, types, isClient } = run, between = passingMessages().filter(m => !isClient[messages.src[m]] && !isClient[messages.dest[m]]);
+  const groups = (/** @type {(m: number) => number} */ keyOf) => [...Map.groupBy(between, keyOf).values()].sort((a, b) => b.length - a.length);
+  const links = groups(m => messages.src[m] * names.length + messages.dest[m]).map(all =>
+    ({ from: names[messages.src[all[0]]], to: names[messages.dest[all[0]]], sent: all.length, lost: all.filter(m => messages.fate[m] === LOST).length }));
+  return { sent: between.length, links, 'link-count': links.length, types: groups(m => messages.type[m]).map(all => ({ name: types[messages.type[all[0]]], sent: all.length })) };
+}
+
 function linksSection() {
-  const { sent, links, trace, untraced } = run.flow;
+  const flow = isFiltered() ? filteredFlow() : run.flow, { sent, links, trace, untraced } = flow;
   const named = new Set(links.flatMap((/** @type {LinkCount} */ { from, to }) => [from, to]));
   const servers = [...new Set([...run.about.nodes, ...[...named].sort()])];
-  const status = make('span', { class: 'status' }, `${counted(sent, 'message')} on ${counted(run.flow['link-count'], 'link')}`);
+  const status = make('span', { class: 'status' }, `${counted(sent, 'message')} on ${counted(flow['link-count'], 'link')}`);
   const summary = untraced ? `Values cannot be traced: ${untraced}.` : trace?.delivered ? redundancyText(trace) : '';
   const counts = servers.length <= MOST_MATRIX_SERVERS ? linkMatrix(servers, links) : busiestLinks(links);
   return flowSection('links', 'Messages by type and link', [status], [
-    make('p', {}, summary), make('div', { class: 'columns' }, make('div', { class: 'types' }, typeTable()), make('div', {}, counts)),
+    make('p', {}, summary), make('div', { class: 'columns' }, make('div', { class: 'types' }, typeTable(flow)), make('div', {}, counts)),
   ]);
 }
 
@@ -37,13 +46,13 @@ function redundancyText({ delivered, redundant, 'new-values': newValues }) {
   return `${share} The rest brought ${useful === newValues ? 'one new value each' : `${(newValues / useful).toFixed(1)} new values on average`}.`;
 }
 
-function typeTable() {
-  /** @type {{ sent: number, types: TypeCount[], trace: unknown }} */
-  const { sent, types, trace } = run.flow;
+/** @param {{ sent: number, types: TypeCount[], trace: unknown }} flow */
+function typeTable({ sent, types, trace }) {
+  const operations = isFiltered() ? passingOps().length : run.ops.count;
   const others = types.reduce((rest, type) => rest - type.sent, sent);
   const all = others ? [...types, { name: '(other types)', sent: others, delivered: 0, redundant: null }] : types;
   const row = (/** @type {TypeCount} */ type) => [
-    clipped(type.name || '(no type)', 40), countText(type.sent), (type.sent / Math.max(1, run.ops.count)).toFixed(2),
+    clipped(type.name || '(no type)', 40), countText(type.sent), (type.sent / Math.max(1, operations)).toFixed(2),
     ...trace ? [type.delivered ? shareText(type.redundant ?? 0, type.delivered) : '–'] : [],
   ];
   return listTable(1, ['type', 'sent', 'per operation', ...trace ? ['nothing new'] : []], all.map(row));

@@ -101,6 +101,7 @@ async function begin() {
   makeFlow();
   makeFilters();
   $('#axis').tabIndex = run.bands.length || run.marks.length ? 0 : -1;
+  $('#skip').addEventListener('click', () => $('#overview').focus());
   $('#axes').hidden = Boolean(run.imported);
   const first = openingFinding();
   // Without latency, all the calls of a hang have the same time.

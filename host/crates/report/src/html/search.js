@@ -37,9 +37,10 @@ function searchable(text, pattern) {
   const textsOfTurn = t => [
     turns.cause[t] < 0 ? shortTurn(t) : '', turns.change[t] < 0 ? '' : turns.changes.get(turns.change[t]), isDescribed(t) && turns.change[t] >= 0 ? shortChange(t) : '',
   ];
+  const rulerLabel = ({ kind, id }) => kind === 'mark' && run.marks[id].plugin ? `${about.nodes[run.marks[id].node]} → ${run.marks[id].plugin}` : '';
   const textsOfMessage = messageReader(text, pattern);
   return [
-    [all.length, n => [all[n], all[n].position, [tellIncident(all[n]).join(' ')]]],
+    [all.length, n => [all[n], all[n].position, [tellIncident(all[n]).join(' '), rulerLabel(all[n])]]],
     [ops.count, id => opPasses(id) && [{ kind: 'op', id }, ops.invoked[id], [...tellOp({ id }), ops.names.get(id), ops.argument(id)]]],
     [messages.count, id => matchesFilters(id) && [{ kind: 'message', id }, messages.sent[id], textsOfMessage(id)]],
     [logs.count, id => nodePasses(logs.node[id]) && [{ kind: 'log', id }, logs.time[id], [`${seconds(logs.time[id])} ${about.nodes[logs.node[id]]} ${logs.texts.get(id)}`]]],

@@ -157,7 +157,15 @@ function changedShortly(turn) {
     if (!isMany) shown.push(change);
     else if (!shown.some(({ path }) => path[0] === key)) shown.push({ path: [key], old: before?.[key], now: after?.[key] });
   }
-  return { shown, after, difference };
+  return { shown: shown.map(fromFirstChange), after, difference };
+}
+
+// Two long lists are shown from where they differ, because their texts are cut short.
+function fromFirstChange(change) {
+  const { path, old, now, from } = change;
+  if (from !== undefined || !Array.isArray(old) || !Array.isArray(now)) return change;
+  const first = old.findIndex((item, n) => written(item) !== written(now[n])), same = first < 0 ? old.length : first;
+  return same < 10 ? change : { path, old: old.slice(same), now: now.slice(same), from: same };
 }
 const shortChange = turn => changeTexts(turn).join('; ');
 /** @param {number} turn @returns {boolean} */
@@ -180,10 +188,11 @@ function changeTexts(turn) {
 function differencesOf(turn) {
   const { turns } = run, node = nodeOfTurn(turn), isRestart = turns.cause[turn] === START && turns.of[turns.node[turn]][0] !== turn;
   if (!turns.ofChange.length) return [];
-  if (isChangeUnknown(turn)) return [make('p', { class: 'note' }, `The changes to the state of ${node} were not recorded here.`)];
+  if (isChangeUnknown(turn)) return [make('p', { class: 'note' }, `The changes to the state of ${node} were not recorded here. Replay the run with --inspect to see them.`)];
   const { shown, after, difference: change } = changedShortly(turn);
   if (change === undefined) return [make('p', { class: 'note' }, `The state of ${node} ${isRestart ? 'is the same as before the crash' : 'did not change'}.`)];
-  const text = value => value === undefined ? '–' : clipped(told(value), 300);
+  const size = value => typeof value === 'object' && told(value).length > 300 ? ` (${counted(Object.keys(value).length, 'item')})` : '';
+  const text = value => value === undefined ? '–' : clipped(told(value), 300) + size(value);
   const rows = shown.map(({ path, old, now, from }) => make('tr', {}, make('th', { scope: 'row' }, `${nameOfField(path)}${from === undefined ? '' : ` from ${from}`}`),
     make('td', { class: 'old' }, from !== undefined && !old?.length ? '–' : text(old)), make('td', { class: 'new' }, from !== undefined && !now.length ? '–' : text(now))));
   const same = Object.entries(typeof after === 'object' && after !== null ? after : {}).filter(([key]) => !touches(change, [key]));

@@ -68,6 +68,9 @@ const NS_PER_MS: u64 = 1_000_000;
 const INIT_TIMEOUT_NS: u64 = 10_000 * NS_PER_MS;
 const SETUP_TIMEOUT_NS: u64 = 5_000 * NS_PER_MS;
 
+/// The most events that the load waits for the calls of `init`. Nodes that gossip may never become idle.
+const SETUP_EVENTS_PER_NODE: u64 = 200;
+
 /// The `init` timeout for servers. A client program replies only once its server works, which may take
 /// several elections.
 const SERVER_INIT_TIMEOUT_NS: u64 = 120_000 * NS_PER_MS;
@@ -332,6 +335,26 @@ impl<'t> Loop<'t> {
             self.request(client, node, &body, SETUP_TIMEOUT_NS);
         }
         self.await_nodes(SETUP_TIMEOUT_NS, Request::Setup);
+        if self.test.variation.starts_timers && self.incidents.aborted.is_none() {
+            self.start_timers();
+        }
+    }
+
+    /// Starts the plugins' timers, which also sends the calls that they have made in `init`. Those calls, and
+    /// the ones that follow from them, belong to the setup.
+    fn start_timers(&mut self) {
+        for node in 0..self.nodes.len() {
+            self.turn(node, Cause::Timer, |cluster, world| cluster.start_timers(node, world.now_ns));
+        }
+        if !self.world.scheduler.events().any(|event| matches!(event, Event::Arrive { .. })) {
+            return;
+        }
+        let most = self.world.planned() + SETUP_EVENTS_PER_NODE * self.nodes.len() as u64;
+        let is_work =
+            |event: &Event| matches!(event, Event::Arrive { .. } | Event::Synced { .. } | Event::Turn { .. });
+        self.advance(self.world.now_ns + SETUP_TIMEOUT_NS, |this| {
+            this.world.planned() >= most || !this.world.scheduler.events().any(is_work)
+        });
     }
 
     fn await_nodes(&mut self, timeout_ns: u64, request: Request) {
@@ -382,9 +405,6 @@ impl<'t> Loop<'t> {
             .filter(|_| self.test.inspection.covers && self.test.variation.plot.is_none());
         self.inside.visits = scale_ms.map(|scale_ms| Visits::new(scale_ms * NS_PER_MS / 2));
         self.update_connections();
-        for node in (0..self.nodes.len()).filter(|_| self.test.variation.starts_timers) {
-            self.turn(node, Cause::Timer, |cluster, world| cluster.start_timers(node, world.now_ns));
-        }
     }
 
     /// Runs the main phase, then waits for the operations that are still in flight.

@@ -85,10 +85,10 @@ pub struct TestOptions {
     #[arg(long, value_name = "NAME=PLUGIN", value_parser = fake, help_heading = "Cluster")]
     pub service: Vec<(String, String)>,
 
-    /// Start the timers of all nodes when the load starts.
+    /// Start the timers of all nodes before the load.
     ///
-    /// By default, a plugin's timers wait for its first message, as they do under Maelstrom. `host hunt`
-    /// always enables this flag.
+    /// By default, a plugin's timers and the calls of its `init` wait for its first message, as they do under
+    /// Maelstrom. With this flag, the load waits for those calls. `host hunt` always enables it.
     #[arg(long, help_heading = "Cluster")]
     pub start_timers: bool,
 

@@ -172,6 +172,7 @@ fn adversary_options(test: &Test) -> impl Iterator<Item = (String, Value)> {
             Some(Plot::Crashes) => ("double-crashes".to_owned(), json!(true)),
             None => ("rounds-ms".to_owned(), json!(scale_ms)),
         }))
+        .chain(test.variation.final_crash.map(|_| ("final-crash".to_owned(), json!(true))))
         .chain(test.variation.clients_give_up.then(|| ("clients-give-up".to_owned(), json!(true))))
         .chain(test.variation.clients_retry.then(|| ("clients-retry".to_owned(), json!(true))))
 }

@@ -48,6 +48,7 @@ fn describe(name: &str, value: &Value) -> String {
         "takeovers" => return "sparse load with isolations that outlast a failover".to_owned(),
         "double-crashes" => return "sparse load with pairs of crashes".to_owned(),
         "single-message" => return "sparse load with a fault at one message".to_owned(),
+        "final-crash" => return "two late crashes of all nodes".to_owned(),
         "clients-give-up" => return "clients that give up early".to_owned(),
         "clients-retry" => return "clients that retry".to_owned(),
         "delays" => return "delayed links".to_owned(),
