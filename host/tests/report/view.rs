@@ -68,12 +68,6 @@ fn counts_and_latencies_follow_the_filter() {
             figures.contains(&format!("node {name}")) && figures.contains(&format!("operations\n{all}\n")),
             "{figures}"
         );
-        let between = figures.lines().find_map(|line| line.trim().strip_suffix(" between nodes")).unwrap();
-        let links = browser.text("#pane-links .status");
-        assert!(
-            links.replace(',', "").starts_with(&format!("{} messages", between.replace(',', ""))),
-            "{links}"
-        );
         let reads = figures.lines().find(|line| line.starts_with("read\t")).expect("a row");
         assert!(reads.ends_with(&format!("\t{slowest_ms:.1}")), "{slowest_ms}: {reads}");
         for (pane, words) in [
@@ -95,6 +89,22 @@ fn counts_and_latencies_follow_the_filter() {
         "{}",
         browser.text("#figures")
     );
+    no_complaints(&browser);
+}
+
+#[test]
+#[ignore = "suite: browser"]
+fn the_counts_of_links_follow_the_filter() {
+    let run =
+        test("-w broadcast --plugin broadcast-flood --node-count 3 --topology line --time-limit 2 --seed 1");
+    let mut browser = opened(&run);
+    let whole = browser.text("#pane-links .status");
+    choose(&mut browser, "#filter-node", "n0");
+    let figures = browser.text("#figures");
+    let between = figures.lines().find_map(|line| line.trim().strip_suffix(" between nodes")).unwrap();
+    assert_eq!(browser.text("#pane-links .status"), format!("{between} messages on 2 links"));
+    choose(&mut browser, "#filter-node", "all");
+    assert!(whole.ends_with("on 4 links") && browser.text("#pane-links .status") == whole, "{whole}");
     no_complaints(&browser);
 }
 

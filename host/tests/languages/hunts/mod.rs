@@ -116,8 +116,11 @@ fn a_hunt_restarts_nodes_that_hold_much_data() {
 #[ignore = "suite: js-hunts"]
 fn a_hunt_has_no_faults_before_its_load() {
     with_language("js", |_| {
-        for (name, workload) in [("calls-in-init", "unique-ids"), ("calls-in-setup", "broadcast")] {
-            let hunt = Project::new(name, workload, false).hunt("--runs 64 --time-limit 2");
+        // A service fault could fail every broadcast of a short load, which leaves the run undecided too.
+        for (name, workload, flags) in
+            [("calls-in-init", "unique-ids", ""), ("calls-in-setup", "broadcast", "--nemesis loss")]
+        {
+            let hunt = Project::new(name, workload, false).hunt(&format!("--runs 64 --time-limit 3 {flags}"));
             assert_eq!((&hunt["verdict"], &hunt["undecided"]), (&json!("valid"), &json!(0)), "{hunt}");
         }
     });
