@@ -20,7 +20,7 @@ function apply({ id, changes }) {
 }
 
 node.on('init', async () => {
-  for (let record; (record = disk.read(keyOf(next))) !== undefined; next++) apply(record);
+  for (; disk.read(keyOf(next)) !== undefined; next++) apply(disk.read(keyOf(next)));
   if (!BUG) for (const [key] of disk.scanRange(keyOf(next))) disk.remove(key);
   await disk.sync();
 });

@@ -23,7 +23,9 @@ function append({ id, key, msg }) {
 
 node.on('init', async () => {
   const entries = [];
-  for (let start = 'journal/', page; (page = disk.scanRange(start, { end: 'journal0', limit: PAGE })).length > 0; ) {
+  for (let start = 'journal/'; ; ) {
+    const page = disk.scanRange(start, { end: 'journal0', limit: PAGE });
+    if (page.length === 0) break;
     entries.push(...page);
     start = `${page.at(-1)[0]} `;
   }
