@@ -62,6 +62,14 @@ macro_rules! forward {
 
 #[deny(clippy::missing_trait_methods)]
 impl<C: Cluster> Cluster for WithSourcePaths<'_, C> {
+    fn running_plugin(&self, node: usize) -> Option<String> {
+        self.cluster.running_plugin(node)
+    }
+
+    fn requested_plugin(&self, node: usize) -> Option<String> {
+        self.cluster.requested_plugin(node)
+    }
+
     fn condition(&self, node: usize) -> Condition {
         self.cluster.condition(node)
     }
