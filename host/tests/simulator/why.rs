@@ -116,7 +116,10 @@ fn a_write_is_forgotten_when_the_majority_that_knows_it_dies() {
     let explained = why(file.path(), 2);
     let told = explained.told();
     assert_eq!(highest(&explained.curve()).0, 1.5, "{told}");
-    assert!(told.contains("kill of n2, n3, n4 begins") && told.contains("\"role\":\"leader\""), "{told}");
+    assert!(
+        told.contains("crash of n2, n3, n4") && told.contains(r#"role: "leader" → "follower""#),
+        "{told}"
+    );
 }
 
 #[test]

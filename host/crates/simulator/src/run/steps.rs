@@ -49,10 +49,14 @@ impl Loop<'_> {
         }
     }
 
-    /// Whether an action is a random partition that cuts no link. One in a schedule keeps its records in the
-    /// history, so that a stored run replays with the same indices.
+    /// Whether an action starts or ends a random partition that cuts no link. One in a schedule keeps its
+    /// records in the history, so that a stored run replays with the same indices.
     fn is_void(&self, action: &FaultAction) -> bool {
-        matches!(action, FaultAction::StartPartition(_, cut) if cut.pairs().next().is_none())
-            && self.world.since_load_ns() >= self.world.decisions.scripted_until_ns()
+        let cuts_nothing = match action {
+            FaultAction::StartPartition(_, cut) => cut.pairs().next().is_none(),
+            FaultAction::StopPartition => !self.incidents.faults.is_applicable(action),
+            _ => false,
+        };
+        cuts_nothing && self.world.since_load_ns() >= self.world.decisions.scripted_until_ns()
     }
 }
