@@ -154,7 +154,7 @@ fn each_failure_shows_its_cause_and_commands_that_work() {
             ("3b", "lock", "--rate 500 --time-limit 2", 1, "cause: nodes call each other in a cycle"),
             ("3c", "no-retries", "", 1, "was dropped"),
             ("3b", "loop", "", 255, "`gossip`"),
-            ("3d", "chatty", "--time-limit 3", 1, "told a node nothing new"),
+            ("3d", "chatty", "--time-limit 3", 1, "- gossip: "),
             ("2", "duplicate-id", "--time-limit 2", 1, "generate the same sequence of IDs"),
             ("4", "lost-update", "--time-limit 3", 1, "overwrote an update"),
         ] {

@@ -10,7 +10,7 @@ mod marks;
 mod picture;
 mod prospects;
 mod scenarios;
-mod spread;
+mod targets;
 mod trace;
 mod view;
 

@@ -90,7 +90,7 @@ fn service_failures_and_restores_are_described() {
 fn a_scenario_opens_in_event_order_with_its_lane_marks_and_lost_message() {
     let mut browser = opened(&replay(LOST_BROADCAST, &[]));
     assert_eq!(browser.text("#axes [aria-pressed=true]"), "event order");
-    assert_eq!(visible_panes(&mut browser), "messages events state operations folded logs spread links");
+    assert_eq!(visible_panes(&mut browser), "messages events state operations folded logs links");
     assert_eq!(browser.eval(VERTICAL_ARROWS), 0);
 
     let marks = json!([["crash, disk wiped at 1.050 s", "restart at 1.500 s"], []]);
@@ -109,7 +109,7 @@ fn a_scenario_opens_in_event_order_with_its_lane_marks_and_lost_message() {
     browser.click("#pane-folded button");
     assert_eq!(
         visible_panes(&mut browser),
-        "messages state operations latency rate traffic logs spread links"
+        "messages state operations latency rate traffic logs links"
     );
     assert!(browser.eval(VERTICAL_ARROWS).as_u64().unwrap() > 0, "without latency, messages take no time");
     assert_eq!(lane_marks(&mut browser), marks);

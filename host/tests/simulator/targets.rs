@@ -30,10 +30,9 @@ fn flooding_misses_a_message_target_that_batching_meets() {
         "missed target: msgs-per-op is ",
         &format!("- broadcast: {} (", messages / 2),
         &format!("- broadcast_ok: {} (", messages / 2),
-        "50% of deliveries told a node nothing new",
         "4 hops to reach the last node",
         "400 ms in flight",
-        "- hop 4, ",
+        "-> n2 ->",
         "No anomalies found, but missed the target msgs-per-op.",
     ];
     assert_prints(&run, 1, &parts);
@@ -48,7 +47,7 @@ fn batching_misses_a_latency_target_that_flooding_meets() {
     assert_prints(
         &run,
         1,
-        &["missed target: stable-max-ms is ", &value, "2 hops", "-> n0 (batch)", "hop 2, n0 -> "],
+        &["missed target: stable-max-ms is ", &value, "2 hops", "-> n0 -> "],
     );
     assert_prints(&test(&format!("{LOAD} {FLOOD} --target stable-max-ms=500")), 0, &[]);
 }
@@ -56,7 +55,7 @@ fn batching_misses_a_latency_target_that_flooding_meets() {
 #[test]
 fn a_long_path_is_summarized() {
     let run = test(&format!("{} {FLOOD} --target stable-median-ms=1", LOAD.replace("count 5", "count 25")));
-    assert_prints(&run, 1, &["a typical value, ", "- route: ", "- the other "]);
+    assert_prints(&run, 1, &["24 hops", "- route: ", " -> ... -> "]);
     let stdout = run.stdout();
     assert!(stdout.lines().filter(|line| line.starts_with("    ")).count() <= 15, "{stdout}");
 }
@@ -80,7 +79,6 @@ fn a_kafka_schedule_with_targets_replays_the_same_run() {
         "-w kafka --plugin kafka-lin-kv --node-count 2 --concurrency 2n --rate 50 --time-limit 2 --latency 5";
     let first = test(&format!("{flags} --seed 1 --no-report --target send-max-ms=5"));
     assert_prints(&first, 1, &["send-max-ms is ", "the slowest send began at ", "- cas: "]);
-    assert!(!first.stdout().contains("nothing new"), "only sets are traced");
     let again =
         test(&format!("--no-report --schedule {}/latest/schedule.json", first.store.path().display()));
     assert!(again.file("journal.jsonl") == first.file("journal.jsonl"));

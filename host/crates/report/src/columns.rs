@@ -15,8 +15,7 @@ use glomers_simulator::journal::{Happening, Journal};
 use glomers_simulator::log::Level;
 use glomers_simulator::nemesis::Span;
 use glomers_simulator::results::{StoredVerdict, Verdict};
-use serde::de::IgnoredAny;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use serde_json::value::RawValue;
 
 use super::marks::{self, Mark};
@@ -25,7 +24,6 @@ use super::recording::{About, Recording};
 use super::sockets::answers::Answers;
 use super::sockets::columns::SegmentColumns;
 use super::sockets::connections::{Connection, Connections};
-use super::traffic::{Traffic, spreads_values};
 use super::why::Why;
 use super::{logs, payload, story, turns};
 
@@ -73,10 +71,6 @@ struct Header<'a> {
     damage: Vec<story::Event>,
     /// The connections of simulated sockets.
     connections: &'a [Connection],
-    /// Statistics on the messages between servers: their counts, and how broadcast values spread among the
-    /// nodes.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    flow: Option<Traffic>,
     /// Notes that tell the reader which data the report omits.
     notes: Vec<String>,
     /// How many of the last events that nodes handled (messages, timers and so on) are left out of the report
@@ -91,7 +85,7 @@ struct Header<'a> {
 pub fn write(recording: &Recording, out: &mut impl Write) -> io::Result<()> {
     let has_sockets = recording.messages.has_segments();
     let connections = if has_sockets { Connections::of(&recording.messages) } else { Connections::default() };
-    let ((messages, types, mut notes), (operations, more_notes, functions, flow)) = rayon::join(
+    let ((messages, types, mut notes), (operations, more_notes, functions)) = rayon::join(
         || {
             let (mut types, mut notes) = (Names::default(), Vec::new());
             (add_messages(&recording.messages, &connections, &mut types, &mut notes), types, notes)
@@ -100,7 +94,7 @@ pub fn write(recording: &Recording, out: &mut impl Write) -> io::Result<()> {
             let (mut functions, mut notes) = (Names::default(), Vec::new());
             let mut columns = add_operations(recording, &mut functions, &mut notes);
             columns.push(("message-op", add_exchanges(recording)));
-            (columns, notes, functions, traffic(recording))
+            (columns, notes, functions)
         },
     );
     notes.extend(more_notes);
@@ -129,7 +123,6 @@ pub fn write(recording: &Recording, out: &mut impl Write) -> io::Result<()> {
         is_scenario: is_scenario(&recording.about),
         unavailability: Anomaly::ALL.iter().copied().filter(|kind| kind.is_mere_unavailability()).collect(),
         titles: Anomaly::ALL.iter().map(|anomaly| (anomaly.name(), anomaly.title())).collect(),
-        flow,
         why: recording.why.as_ref(),
         notes,
         turns_omitted,
@@ -150,21 +143,6 @@ pub fn write(recording: &Recording, out: &mut impl Write) -> io::Result<()> {
 fn is_scenario(about: &About) -> bool {
     let mut arguments = about.replay.split(' ').skip(1).peekable();
     arguments.peek() == Some(&"debug") || arguments.any(|word| word.split('=').next() == Some("--schedule"))
-}
-
-/// Computes statistics on the messages between servers. They are needed only for broadcast-style workloads
-/// and for runs with performance targets. Returns `None` for other runs, and if servers sent no messages.
-fn traffic(Recording { about, results, messages, .. }: &Recording) -> Option<Traffic> {
-    #[derive(Deserialize)]
-    struct Results<'a> {
-        #[serde(borrow)]
-        workload: &'a RawValue,
-        targets: Option<IgnoredAny>,
-    }
-    let Results { workload, targets } = serde_json::from_str(results).ok()?;
-    let is_wanted = spreads_values(&about.workload) || targets.is_some();
-    let traffic = is_wanted.then(|| Traffic::of(messages, &about.workload, &about.nodes, workload.get()));
-    traffic.filter(|traffic| traffic.sent > 0)
 }
 
 fn timeline(recording: &Recording) -> Vec<story::Event> {

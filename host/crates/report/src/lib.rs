@@ -28,7 +28,6 @@ pub mod store;
 pub mod story;
 pub mod targets;
 pub mod trace;
-pub mod traffic;
 mod turns;
 pub mod verdict;
 pub mod why;

@@ -48,7 +48,6 @@ const SCRIPT: &[&str] = &[
     include_str!("html/timeline.js"),
     include_str!("html/divergence.js"),
     include_str!("html/targets.js"),
-    include_str!("html/spread.js"),
     include_str!("html/links.js"),
     include_str!("html/search.js"),
     include_str!("html/address.js"),

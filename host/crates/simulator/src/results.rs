@@ -37,7 +37,7 @@ use super::readiness::Failure;
 use super::{Aborted, Run, Test};
 use crate::workload::{Errors, Workload};
 
-pub use self::causes::{Cause, CauseKind, late_replies};
+pub use self::causes::{Cause, CauseKind, Hop, late_replies, slowest_path};
 pub use self::doubt::unresponsive_node;
 pub use self::fault_coverage::is_harmless;
 pub use self::inside::{Assertions, BreachReport, BrokenReport, Invariants};

@@ -9,7 +9,6 @@ use std::str::FromStr;
 
 use anyhow::{Result, anyhow, ensure};
 use glomers_report::targets::Measurement;
-use glomers_report::traffic::spreads_values;
 use glomers_simulator::Test;
 use glomers_simulator::results::Results;
 use serde::de::Error as _;
@@ -46,7 +45,7 @@ impl Target {
         match self.figure {
             // Accept any workload component, because only a run can show whether it reports stable latencies.
             Figure::StableMedianMs | Figure::StableMaxMs => ensure!(
-                spreads_values(name) || glomers_simulator::workload::Descriptor::named(name).is_none(),
+                glomers_simulator::workload::Descriptor::named(name).is_none_or(|it| it.spread_request.is_some()),
                 "--target {self}: the {name} workload has no stable latencies; only broadcast and g-set do"
             ),
             Figure::LatencyMaxMs(f) => {

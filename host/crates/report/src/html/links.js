@@ -1,61 +1,57 @@
-// The messages between servers, counted by type and by link. Without a filter, the counts come from traffic/routes.rs.
+// The messages between servers, counted by type and by link.
 // biome-ignore-all lint/correctness/noUnusedVariables: the scripts of the page share their globals.
 
 /** A larger cluster gets a list of its busiest links instead of a matrix. */
-const MOST_MATRIX_SERVERS = 40, MOST_LISTED_LINKS = 20;
+const MOST_MATRIX_SERVERS = 40, MOST_LISTED_LINKS = 20, MOST_LISTED_TYPES = 24;
 
 /**
- * @typedef {{ name: string, sent: number, delivered: number, redundant: number | null }} TypeCount
+ * @typedef {{ name: string, sent: number }} TypeCount
  * @typedef {{ from: string, to: string, sent: number, lost: number }} LinkCount
  */
 
 /** @param {number} count */
 const countText = count => count.toLocaleString('en');
 
-/** Only none is 0%, and only all is 100%. @param {number} part @param {number} whole @returns {string} */
-function shareText(part, whole) {
-  const share = Math.round(100 * part / whole);
-  return share === 0 && part > 0 ? 'under 1%' : share === 100 && part < whole ? 'over 99%' : `${share}%`;
-}
-
-/** The counts of `run.flow` for the messages that pass the filter. */
-function filteredFlow() {
-  const { messages, names, types, isClient } = run, between = passingMessages().filter(m => !isClient[messages.src[m]] && !isClient[messages.dest[m]]);
-  const groups = (/** @type {(m: number) => number} */ keyOf) => [...Map.groupBy(between, keyOf).values()].sort((a, b) => b.length - a.length);
-  const links = groups(m => messages.src[m] * names.length + messages.dest[m]).map(all =>
-    ({ from: names[messages.src[all[0]]], to: names[messages.dest[all[0]]], sent: all.length, lost: all.filter(m => messages.fate[m] === LOST).length }));
-  return { sent: between.length, links, 'link-count': links.length, types: groups(m => messages.type[m]).map(all => ({ name: types[messages.type[all[0]]], sent: all.length })) };
+/** Counts the messages between servers that pass the filter. The most frequent types and links come first. */
+function countTraffic() {
+  const { messages, names, types, isClient } = run;
+  /** @type {Map<number, TypeCount>} */
+  const byType = new Map();
+  /** @type {Map<number, LinkCount>} */
+  const byLink = new Map();
+  let sent = 0;
+  for (const m of passingMessages()) {
+    const src = messages.src[m], dest = messages.dest[m];
+    if (isClient[src] || isClient[dest]) continue;
+    const type = byType.get(messages.type[m]) ?? { name: types[messages.type[m]], sent: 0 };
+    const link = byLink.get(src * names.length + dest) ?? { from: names[src], to: names[dest], sent: 0, lost: 0 };
+    byType.set(messages.type[m], type);
+    byLink.set(src * names.length + dest, link);
+    sent++;
+    type.sent++;
+    link.sent++;
+    if (messages.fate[m] === LOST) link.lost++;
+  }
+  return { sent, types: [...byType.values()].sort((a, b) => b.sent - a.sent), links: [...byLink.values()].sort((a, b) => b.sent - a.sent) };
 }
 
 function linksSection() {
-  const flow = isFiltered() ? filteredFlow() : run.flow, { sent, links, trace, untraced } = flow;
-  const named = new Set(links.flatMap((/** @type {LinkCount} */ { from, to }) => [from, to]));
+  const { sent, types, links } = countTraffic();
+  const named = new Set(links.flatMap(({ from, to }) => [from, to]));
   const servers = [...new Set([...run.about.nodes, ...[...named].sort()])];
-  const status = make('span', { class: 'status' }, `${counted(sent, 'message')} on ${counted(flow['link-count'], 'link')}`);
-  const summary = untraced ? `Values cannot be traced: ${untraced}.` : trace?.delivered ? redundancyText(trace) : '';
+  const status = make('span', { class: 'status' }, `${counted(sent, 'message')} on ${counted(links.length, 'link')}`);
   const counts = servers.length <= MOST_MATRIX_SERVERS ? linkMatrix(servers, links) : busiestLinks(links);
-  return flowSection('links', 'Messages by type and link', [status], [
-    make('p', {}, summary), make('div', { class: 'columns' }, make('div', { class: 'types' }, typeTable(flow)), make('div', {}, counts)),
-  ]);
+  const columns = make('div', { class: 'columns' }, make('div', { class: 'types' }, typeTable(types)), make('div', {}, counts));
+  return make('section', { class: 'pane', id: 'pane-links' }, make('header', {}, make('h2', {}, 'Messages by type and link'), status), make('div', { class: 'flow' }, columns));
 }
 
-/** @param {{ delivered: number, redundant: number, 'new-values': number }} trace @returns {string} */
-function redundancyText({ delivered, redundant, 'new-values': newValues }) {
-  const useful = delivered - redundant, share = `${shareText(redundant, delivered)} of deliveries told a node nothing new (${countText(redundant)} of ${countText(delivered)}).`;
-  if (!useful) return share;
-  return `${share} The rest brought ${useful === newValues ? 'one new value each' : `${(newValues / useful).toFixed(1)} new values on average`}.`;
-}
-
-/** @param {{ sent: number, types: TypeCount[], trace: unknown }} flow */
-function typeTable({ sent, types, trace }) {
+/** @param {TypeCount[]} types */
+function typeTable(types) {
   const operations = isFiltered() ? passingOps().length : run.ops.count;
-  const others = types.reduce((rest, type) => rest - type.sent, sent);
-  const all = others ? [...types, { name: '(other types)', sent: others, delivered: 0, redundant: null }] : types;
-  const row = (/** @type {TypeCount} */ type) => [
-    clipped(type.name || '(no type)', 40), countText(type.sent), (type.sent / Math.max(1, operations)).toFixed(2),
-    ...trace ? [type.delivered ? shareText(type.redundant ?? 0, type.delivered) : '–'] : [],
-  ];
-  return listTable(1, ['type', 'sent', 'per operation', ...trace ? ['nothing new'] : []], all.map(row));
+  const others = types.slice(MOST_LISTED_TYPES).reduce((sum, type) => sum + type.sent, 0);
+  const all = [...types.slice(0, MOST_LISTED_TYPES), ...others ? [{ name: '(other types)', sent: others }] : []];
+  const row = (/** @type {TypeCount} */ type) => [clipped(type.name || '(no type)', 40), countText(type.sent), (type.sent / Math.max(1, operations)).toFixed(2)];
+  return listTable(1, ['type', 'sent', 'per operation'], all.map(row));
 }
 
 /** @param {string[]} servers @param {LinkCount[]} links the busiest first @returns {HTMLElement} */

@@ -33,17 +33,11 @@ function showTargets() {
   $('#headline p').replaceChildren(make('b', {}, `${missed.map(targetText).join(', ')}. `), doubt ? `No anomalies found, but ${doubt}.` : 'No anomalies found.');
 }
 
-/** Adds the panes that explain metrics. They come first if a target was missed, starting with the one that explains it. */
+/** Adds the pane that counts messages, for a set or a run with targets. It comes first if a target was missed. */
 function makeFlow() {
-  if (!run.flow) return;
-  const missed = failingTargets(), sections = [spreadSection(), linksSection()].filter(Boolean);
-  if (missed.length && !missed.some(({ name }) => name.startsWith('stable-'))) sections.reverse();
-  if (missed.length) $('#ruler').before(...sections); else $('#panes').append(...sections);
+  if (!(run.results.targets || run.results.workload?.['stable-latencies']) || run.imported || !run.results.net?.servers?.['msg-count']) return;
+  if (failingTargets().length) $('#ruler').before(linksSection()); else $('#panes').append(linksSection());
 }
-
-/** @param {string} name @param {string} title @param {(Node | string)[]} header @param {(Node | string)[]} content @returns {HTMLElement} */
-const flowSection = (name, title, header, content) =>
-  make('section', { class: 'pane', id: `pane-${name}` }, make('header', {}, make('h2', {}, title), ...header), make('div', { class: 'flow' }, ...content));
 
 /** A table whose first `texts` columns hold text, and the others numbers. @param {number} texts @param {string[]} titles @param {(Node | string)[][]} rows */
 function listTable(texts, titles, rows) {

@@ -6,7 +6,6 @@ use super::answers::replies;
 use super::connections::Connections;
 use super::*;
 use crate::recording::Recording;
-use crate::traffic::Traffic;
 use crate::{page, story, trace};
 
 const MS: u64 = 1_000_000;
@@ -150,14 +149,12 @@ fn many_lost_segments_share_a_line_and_few_do_not() {
 }
 
 #[test]
-fn a_trace_shows_sentences_and_values_are_not_traced_through_segments() {
+fn a_trace_shows_sentences() {
     let recording = recording(outage(0), "");
     let mut out = Vec::new();
     trace::write(&recording, &trace::Shown::default(), &mut out).unwrap();
     let text = String::from_utf8(out).unwrap();
     assert!(text.contains(r#"(partition) n0 → n1:7000 "SET a""#) && !text.contains("ports"), "{text}");
-    let traffic = Traffic::of(&recording.messages, "g-set", &recording.about.nodes, "{}");
-    assert!(traffic.trace.is_none() && traffic.untraced.unwrap().contains("sockets"));
 }
 
 /// Simulates `steps`, and returns the server to which the function `replies` attributes each reply. A step is

@@ -44,7 +44,7 @@ pub(super) fn of(
         |warning: &&Finding| warning.kind == Anomaly::ImpossibleCommit && warning.which.is_some();
     (descriptor.is_served_by_every_node.then(has_idle_node).flatten())
         .or_else(|| unresponsive_node(run))
-        .or_else(|| constant_reads(run, descriptor.spread_request?.0))
+        .or_else(|| constant_reads(run, descriptor.spread_request?))
         .or_else(|| warnings.iter().find(forgets_commits).map(|warning| warning.text.clone()))
         .or_else(|| descriptor.expects_replication.then(|| replication::doubt(run))?)
 }

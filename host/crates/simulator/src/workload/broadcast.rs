@@ -20,7 +20,7 @@ pub(super) const DESCRIPTOR: Descriptor = Descriptor {
     flags: &["topology"],
     recorded_flags: &["topology"],
     is_served_by_every_node: true,
-    spread_request: Some(("broadcast", "message")),
+    spread_request: Some("broadcast"),
     awkward_values: Some(Layout {
         depth: 2,
         visit_field: |name, field, visit| match name {

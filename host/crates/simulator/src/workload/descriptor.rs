@@ -17,9 +17,8 @@ pub struct Descriptor {
     pub flags: &'static [&'static str],
     /// The flags that `test.json` records even if they have their default value.
     pub recorded_flags: &'static [&'static str],
-    /// If every value must reach every node: the type of the request that adds one, and the field that holds
-    /// it.
-    pub spread_request: Option<(&'static str, &'static str)>,
+    /// If every value must reach every node, the type of the request that adds one.
+    pub spread_request: Option<&'static str>,
     /// Whether to add a caveat to a valid verdict if a node never completes some kind of operation, or leaves
     /// its final read unanswered.
     pub(crate) is_served_by_every_node: bool,

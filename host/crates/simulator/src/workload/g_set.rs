@@ -16,7 +16,7 @@ use super::{
 };
 
 pub(super) const DESCRIPTOR: Descriptor = Descriptor {
-    spread_request: Some(("add", "element")),
+    spread_request: Some("add"),
     awkward_values: Some(Layout {
         depth: 2,
         visit_field: |name, field, visit| match name {

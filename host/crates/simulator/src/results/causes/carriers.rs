@@ -1,5 +1,5 @@
-//! Explains a lost set element by tracing the messages that carried it to a node that lacks it. Either they
-//! were all dropped, or the node ignored one.
+//! Traces the messages that carried a set's element. If it is lost, they were all dropped, or a node ignored
+//! one. If it was slow, they show its path.
 //!
 //! Elements are small integers, and so are terms, sequence numbers and hop counts. A field therefore counts
 //! as carrying elements only if, throughout the run, it held nothing but elements that its sender had
@@ -107,6 +107,44 @@ pub(super) fn explain(findings: &mut [Finding], run: &Run) -> Vec<(usize, Cause)
     causes
 }
 
+/// A message that first brought an element to a server.
+pub struct Hop<'r> {
+    /// The sender.
+    pub from: &'r str,
+    /// The receiver.
+    pub to: &'r str,
+    /// How long the sender had held the element.
+    pub wait_ns: u64,
+    /// How long the message travelled.
+    pub flight_ns: u64,
+}
+
+/// The path of an element to the last node that received it. `add` is the operation that adds elements.
+/// Returns `None` unless the element is seen to reach every node, which it is not in a range or a bitmap.
+pub fn slowest_path<'r>(run: &'r Run, nodes: &[String], add: &str, element: &str) -> Option<Vec<Hop<'r>>> {
+    let (journal, scalar) = (&run.journal, scalars::only(element)?);
+    let mut trace = Trace::new(journal, &run.history, add);
+    trace.watch(&scalar, |name| !is_client(name));
+    trace.follow_deliveries();
+    let arrivals = trace.attempts_of(&scalar).filter_map(|attempts| trace.first_delivery(attempts));
+    let arrivals: FxHashMap<_, _> = arrivals.map(|it| (journal.dest(it.message), it)).collect();
+    let of_nodes: Vec<_> = nodes.iter().map(|node| arrivals.get(node.as_str())).collect::<Option<_>>()?;
+    let mut arrival = of_nodes.into_iter().max_by_key(|it| (it.time_ns, it.message))?;
+    let first_seen = |it: &Moment| arrivals.get(journal.dest(it.message)).is_some_and(|at| at.message == it.message);
+    let sent = journal.moments().filter(|it| it.happening == Happening::Sent && first_seen(it));
+    let sent_ns: FxHashMap<_, _> = sent.map(|it| (it.message, it.time_ns)).collect();
+    let mut path = Vec::new();
+    while !is_client(journal.src(arrival.message)) {
+        let ((from, to), sent_ns) = (journal.ends(arrival.message), *sent_ns.get(&arrival.message)?);
+        let earlier = arrivals.get(from).filter(|it| it.message < arrival.message)?;
+        let wait_ns = sent_ns.checked_sub(earlier.time_ns)?;
+        path.push(Hop { from, to, wait_ns, flight_ns: arrival.time_ns - sent_ns });
+        arrival = earlier;
+    }
+    path.reverse();
+    Some(path)
+}
+
 impl<'r> Trace<'r> {
     /// Indexes the elements of a history. `add` is the name of the operation that adds them.
     fn new(journal: &'r Journal, history: &History, add: &str) -> Trace<'r> {
@@ -198,13 +236,13 @@ impl<'r> Trace<'r> {
     /// For each server that received the element `scalar` from another server and not from a client, the
     /// first delivery that carried it.
     fn deliveries(&self, scalar: &str) -> Vec<Moment> {
-        let first = |attempts: &Attempts| {
-            let carriers = attempts.received.iter().filter(|(field, _)| !self.unrelated.contains(field));
-            carriers
-                .map(|(_, delivery)| *delivery)
-                .min_by_key(|delivery| (delivery.time_ns, delivery.message))
-        };
-        self.attempts_of(scalar).filter(|attempts| !attempts.is_from_client).filter_map(first).collect()
+        let from_servers = self.attempts_of(scalar).filter(|attempts| !attempts.is_from_client);
+        from_servers.filter_map(|attempts| self.first_delivery(attempts)).collect()
+    }
+
+    fn first_delivery(&self, attempts: &Attempts) -> Option<Moment> {
+        let carriers = attempts.received.iter().filter(|(field, _)| !self.unrelated.contains(field));
+        carriers.map(|(_, delivery)| *delivery).min_by_key(|delivery| (delivery.time_ns, delivery.message))
     }
 
     fn attempts_of(&self, scalar: &str) -> impl Iterator<Item = &Attempts> {

@@ -25,6 +25,7 @@ use glomers_checker::checker::verdict::Finding;
 use glomers_checker::checker::{Anomaly, Valid};
 use glomers_checker::history::{History, Op, Value};
 
+pub use self::carriers::{Hop, slowest_path};
 pub use self::cause::{Cause, CauseKind};
 use self::counts::Counts;
 pub use self::timeouts::late_replies;

@@ -1,4 +1,4 @@
-//! Missed targets, the spread of a value and the message counts, in a real browser.
+//! Missed targets and the message counts, in a real browser.
 
 use std::process::Command;
 
@@ -12,7 +12,7 @@ const FLOOD: &str = "-w broadcast --plugin broadcast-flood --topology line --nod
 
 #[test]
 #[ignore = "suite: browser"]
-fn a_missed_target_is_the_headline_and_the_slowest_value_is_drawn() {
+fn a_missed_target_is_the_headline_and_the_messages_are_counted() {
     let run = test(&format!("{FLOOD} --target stable-max-ms=200,msgs-per-op=9"));
     let before = run.file("report.html");
     let report = Command::new(host_executable()).arg("report").arg(run.store.path().join("latest")).output();
@@ -23,17 +23,7 @@ fn a_missed_target_is_the_headline_and_the_slowest_value_is_drawn() {
     let headline = browser.text("#headline");
     assert!(headline.contains("stable-max-ms is ") && !headline.contains("msgs-per-op"), "{headline}");
     assert_eq!((browser.count("#targets .invalid"), browser.count("#targets .valid")), (1, 1));
-    assert_eq!(browser.eval("document.querySelector('.pane').id"), "pane-spread");
-
-    // From one end of a line to the other.
-    assert_eq!((browser.count("#pane-spread .place"), browser.count("#pane-spread .hop.on")), (5, 4));
-    let text = browser.text("#pane-spread");
-    assert!(text.contains("4 hops") && text.contains("400 ms in flight"), "{text}");
-    browser.click("#pane-spread [data-arrival='2']");
-    assert_eq!((browser.count("#pane-spread .hop.on"), browser.count("#pane-spread .hops button")), (2, 2));
-    browser.click("#pane-spread .hops button");
-    let slowest = run.results()["workload"]["worst-stale"][0]["element"].to_string();
-    assert!(browser.text("#detail pre").contains(&slowest), "{}", browser.text("#detail"));
+    assert_eq!(browser.eval("document.querySelector('.pane').id"), "pane-links");
 
     let counts =
         browser.eval("[...document.querySelectorAll('.matrix td[title]')].map(cell => +cell.innerText)");
@@ -43,10 +33,7 @@ fn a_missed_target_is_the_headline_and_the_slowest_value_is_drawn() {
         (8, run.results()["net"]["servers"]["msg-count"].clone())
     );
     let text = browser.text("#pane-links");
-    assert!(
-        text.contains("broadcast_ok") && text.contains("50% of deliveries told a node nothing new"),
-        "{text}"
-    );
+    assert!(text.contains("broadcast_ok"), "{text}");
 
     browser.call(
         "Emulation.setDeviceMetricsOverride",
@@ -62,15 +49,11 @@ fn a_missed_target_is_the_headline_and_the_slowest_value_is_drawn() {
 
 #[test]
 #[ignore = "suite: browser"]
-fn a_run_that_meets_its_targets_is_valid_and_still_shows_the_spread() {
+fn a_run_that_meets_its_targets_is_valid_and_still_shows_the_counts() {
     let instant = FLOOD.replace("--latency 100", "--latency 0 --sync-latency 0");
     let mut browser = opened(&test(&format!("{instant} --target msgs-per-op=9")));
     assert_eq!(browser.text("#verdict"), "VALID");
     assert_eq!(browser.eval("document.querySelector('.pane').id"), "pane-messages");
-    assert_eq!((browser.count("#pane-spread .place"), browser.count("#targets .valid")), (5, 1));
-    assert!(
-        browser.eval("document.querySelector('#pane-spread svg').textContent").to_string().contains("2 hops"),
-        "without latency, the axis counts hops"
-    );
+    assert_eq!((browser.count(".matrix td[title]"), browser.count("#targets .valid")), (8, 1));
     no_complaints(&browser);
 }
