@@ -38,7 +38,7 @@ impl Project {
 
     /// The output of `host why`, and its `why.json`.
     fn why(&self, flags: &str, schedule: &Value) -> (String, Value) {
-        let output = self.run(&["why", "--branches", "1", "--budget", "1h"], flags, schedule);
+        let output = self.run(&["why", "--budget", "1h"], flags, schedule);
         let file = fs::read(self.place.path().join("store/latest/why.json")).unwrap();
         (output, serde_json::from_slice(&file).unwrap())
     }

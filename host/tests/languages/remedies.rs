@@ -73,8 +73,8 @@ fn late_replies_a_repeated_error_and_a_loss_after_the_load_are_named() {
         let entries = r#"{"at": 0.05, "node": "n1", "f": "add", "value": 3}, {"message": "n1 -> n2", "nth": 1, "lost": true}"#;
         scenario(place, "-w g-set --nodes n1,n2 --time-limit 0.1 --set add=later", entries);
         run(place, "test --schedule run.json --plugin set.wasm");
-        let text = run(place, "why --branches 300 --budget 1h");
-        assert!(text.contains("0.750 s: the probability changes from 0% to 100%"), "{text}");
+        let text = run(place, "why --budget 1h");
+        assert!(text.contains("the only injected fault is necessary") && text.contains("is lost"), "{text}");
     });
 }
 
@@ -102,7 +102,7 @@ fn a_lost_write_is_blamed_on_the_sync_only_if_the_reply_preceded_it() {
                 "{text}"
             );
         }
-        let text = run(place, "why --branches 1");
+        let text = run(place, "why");
         assert!(text.contains("its restart at 0.600 s changes:") && text.contains("sum: 4 → 0"), "{text}");
     });
 }

@@ -8,7 +8,6 @@ mod imported;
 mod inside;
 mod marks;
 mod picture;
-mod prospects;
 mod scenarios;
 mod targets;
 mod trace;

@@ -44,7 +44,7 @@ fn a_bug_that_inspection_hides_is_shown_without_states() {
     assert!(session.starts_with("echo on n0: INVALID"), "{session}");
     assert!(session.contains("without node states") && session.contains("has no node states"), "{session}");
     assert!(!session.contains("differs from the stored run"), "{session}");
-    let why = host(&run, "why latest --branches 4", b"");
+    let why = host(&run, "why latest", b"");
     assert!(why.contains("without node states") && why.contains("report: "), "{why}");
 }
 
@@ -77,7 +77,7 @@ fn every_replay_says_when_it_is_not_the_stored_run() {
     let run = observed("--set shy=true");
     let commands = [
         "debug latest --terminal",
-        "why latest --branches 1",
+        "why latest",
         "shrink latest --budget 1ms",
         "test --no-report --schedule latest/schedule.json",
     ];

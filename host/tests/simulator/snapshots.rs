@@ -64,7 +64,7 @@ fn a_failure_from_its_verdict_to_its_counterexample() {
     terminal.expect("shrunk", "check store/latest", 1);
     let results = std::fs::read_to_string(terminal.0.path().join("store/latest/results.json")).unwrap();
     assert!(!results.contains("no-success"), "{results}");
-    terminal.expect("why", "why store/latest --branches 20 --budget 1h", 0);
+    terminal.expect("why", "why store/latest --budget 1h", 0);
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! `host why`: what a failure needs, and from when on it was likely.
+//! `host why`: what a failure needs.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
@@ -9,7 +9,6 @@ use glomers_test_support::runs::test;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-const S: f64 = 1e9;
 
 /// What was found out about a run, and a store in which it is kept if it was in none.
 struct Explained {
@@ -24,10 +23,10 @@ impl Explained {
     }
 
     /// `why.json` of a schedule's run.
-    fn curve(&self) -> Value {
+    fn causes(&self) -> Value {
         let file = self.store.path().join("latest/why.json");
         let text = std::fs::read_to_string(file).unwrap_or_else(|error| panic!("{error}: {}", self.told()));
-        serde_json::from_str(&text).expect("a curve is JSON")
+        serde_json::from_str(&text).expect("why.json is JSON")
     }
 }
 
@@ -54,25 +53,12 @@ fn why_with(run: &Path, cores: usize, flags: &[&str]) -> Explained {
     Explained { output, store }
 }
 
-/// When the probability rises most, in seconds, and by how much.
-fn highest(curve: &Value) -> (f64, f64) {
-    let jumps = curve["jumps"].as_array().expect("a list");
-    let jumps = jumps.iter().map(|jump| {
-        let share = |place: usize| jump["shares"][place].as_f64().expect("a share");
-        (jump["time-ns"].as_f64().expect("a time") / S, share(1) - share(0))
-    });
-    jumps.max_by(|(_, one), (_, other)| one.total_cmp(other)).expect("there is a jump")
-}
-
 #[test]
 fn an_element_is_lost_from_the_moment_its_only_disk_is_wiped() {
     let explained = why(&scenario("g-set-untold.json"), 2);
-    let (told, curve) = (explained.told(), explained.curve());
-    let (time_s, height) = highest(&curve);
-    assert_eq!(time_s, 1.5, "{told}");
-    assert!(height > 0.25, "{told}");
+    let told = explained.told();
+    assert_eq!(explained.causes()["necessary-faults"][0]["time-ns"], 1_500_000_000, "{told}");
     assert!(told.contains("its restart at 1.800 s changes:") && told.contains("values: 1 → 0"), "{told}");
-    assert!(told.contains("from 1.500 s, at least 90% of continuations hit it"), "{told}");
 }
 
 /// The necessary faults if n2 acknowledges an element, is isolated, and loses its disk at `wipe_at`.
@@ -86,8 +72,8 @@ fn necessary_faults(wipe_at: f64) -> Vec<String> {
     let file = tempfile::NamedTempFile::new().unwrap();
     let flags = "-w g-set --plugin g-set --nodes n1,n2,n3 --time-limit 5";
     std::fs::write(&file, json!({"test": flags, "schedule": schedule}).to_string()).unwrap();
-    let curve = why_with(file.path(), 2, &["--budget", "600s", "--branches", "1"]).curve();
-    let faults = curve["necessary-faults"].as_array().expect("a list");
+    let causes = why_with(file.path(), 2, &["--budget", "600s"]).causes();
+    let faults = causes["necessary-faults"].as_array().expect("a list");
     faults.iter().map(|fault| fault["text"].as_str().expect("a text")[..14].to_owned()).collect()
 }
 
@@ -100,22 +86,17 @@ fn a_partition_is_necessary_only_if_the_element_would_have_left_before_the_wipe(
 #[test]
 fn a_search_without_time_claims_nothing() {
     let explained = why_with(&scenario("g-set-untold.json"), 2, &["--budget", "1ns"]);
-    let (told, curve) = (explained.told(), explained.curve());
+    let (told, causes) = (explained.told(), explained.causes());
     assert!(told.contains("it is unknown whether the bug needs a fault"), "{told}");
     let keys = ["needs-fault", "necessary-faults", "undecided-faults"];
-    assert_eq!(keys.map(|key| curve[key].clone()), [json!(null), json!([]), json!(2)]);
+    assert_eq!(keys.map(|key| causes[key].clone()), [json!(null), json!([]), json!(2)]);
 }
 
 #[test]
 #[ignore = "suite: long-runs"]
 fn a_write_is_forgotten_when_the_majority_that_knows_it_dies() {
-    // Further kills would lose a write in almost every continuation.
-    let (file, text) =
-        (tempfile::NamedTempFile::new().unwrap(), include_str!("../scenarios/lin-kv-forgets.json"));
-    std::fs::write(&file, text.replace("--latency 10", "--latency 10 --nemesis partition")).unwrap();
-    let explained = why(file.path(), 2);
+    let explained = why(&scenario("lin-kv-forgets.json"), 2);
     let told = explained.told();
-    assert_eq!(highest(&explained.curve()).0, 1.5, "{told}");
     assert!(
         told.contains("crash of n2, n3, n4") && told.contains(r#"role: "leader" → "follower""#),
         "{told}"
@@ -124,23 +105,22 @@ fn a_write_is_forgotten_when_the_majority_that_knows_it_dies() {
 
 #[test]
 fn the_same_is_found_on_any_number_of_cores() {
-    let curves = [1, 3].map(|cores| why(&scenario("g-set-untold.json"), cores).curve());
-    assert_eq!(curves[0], curves[1]);
+    let found = [1, 3].map(|cores| why(&scenario("g-set-untold.json"), cores).causes());
+    assert_eq!(found[0], found[1]);
 }
 
 #[test]
-fn what_happens_with_every_seed_has_no_decisive_moment() {
+fn what_happens_with_every_seed_needs_no_fault() {
     let run = test(
         "-w echo --plugin saboteur --set fault=die --node-count 1 --rate 50 --time-limit 5 --seed 1 --no-report",
     );
     let folder = run.store.path().join("latest");
     let explained = why(&folder, 2);
-    assert!(explained.told().contains("likely from the start"), "{}", explained.told());
     for line in ["the bug needs no fault", "no two events whose order matters were found"] {
         assert!(explained.told().contains(line), "{}", explained.told());
     }
-    let curve: Value = serde_json::from_str(&run.file("why.json")).expect("it is kept beside the run");
-    assert_eq!((&curve["problem"], &curve["jumps"]), (&"node-died".into(), &Value::Array(Vec::new())));
+    let causes: Value = serde_json::from_str(&run.file("why.json")).expect("it is kept beside the run");
+    assert_eq!((&causes["problem"], &causes["needs-fault"]), (&"node-died".into(), &false.into()));
     assert!(run.file("report.html").len() > 1000);
 }
 

@@ -24,7 +24,6 @@ use super::recording::{About, Recording};
 use super::sockets::answers::Answers;
 use super::sockets::columns::SegmentColumns;
 use super::sockets::connections::{Connection, Connections};
-use super::why::Why;
 use super::{logs, payload, story, turns};
 
 /// The maximum total size in bytes of the message bodies in the HTML report. A body that would exceed this
@@ -59,10 +58,6 @@ struct Header<'a> {
     /// horizontal axis initially shows the order of events instead of time.
     #[serde(rename = "is-scenario")]
     is_scenario: bool,
-    /// For several points in time, the estimated probability that the run fails in the same way if it is
-    /// continued from that point with new random choices. Present only after `host why` has analysed the run.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    why: Option<&'a Why>,
     /// The client operations and faults in chronological order. Empty unless the run is short, was replayed
     /// from a schedule file or comes from the debugger.
     timeline: Vec<story::Event>,
@@ -123,7 +118,6 @@ pub fn write(recording: &Recording, out: &mut impl Write) -> io::Result<()> {
         is_scenario: is_scenario(&recording.about),
         unavailability: Anomaly::ALL.iter().copied().filter(|kind| kind.is_mere_unavailability()).collect(),
         titles: Anomaly::ALL.iter().map(|anomaly| (anomaly.name(), anomaly.title())).collect(),
-        why: recording.why.as_ref(),
         notes,
         turns_omitted,
         columns: columns.iter().map(|(name, bytes)| (*name, bytes.len())).collect(),

@@ -128,7 +128,6 @@ impl Imported {
             lifecycle: Vec::new(),
             logs,
             turns: Vec::new(),
-            why: None,
         })
     }
 

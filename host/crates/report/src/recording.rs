@@ -21,7 +21,6 @@ use super::counted::Counted;
 use super::findings::counted;
 use super::spans::{Exchanges, SpansFile};
 use super::store;
-use super::why::Why;
 
 /// The estimated memory overhead of one log line while the report is generated, in bytes.
 const LOG_LINE_BYTES: usize = 100;
@@ -101,9 +100,6 @@ pub struct Recording {
     /// The events that nodes handled, such as messages and timers, each with the resulting state change.
     /// Empty unless the run captured node state.
     pub turns: Vec<Turn>,
-    /// For several points in time, the estimated probability that the run fails in the same way if it is
-    /// continued from that point with new random choices. Present only after `host why` has analysed the run.
-    pub why: Option<Why>,
 }
 
 impl Recording {
@@ -120,7 +116,6 @@ impl Recording {
             lifecycle,
             logs,
             turns,
-            why: None,
         }
     }
 
@@ -141,10 +136,9 @@ impl Recording {
         let logs = about.nodes.iter().map(|node| read_log(folder, node));
         let (faults, logs) = (faults.into_owned(), logs.collect::<Result<_>>()?);
         let turns = read_turns(folder, about.nodes.len(), messages.len())?;
-        let why = Why::read(folder)?;
         let lifecycle =
             lifecycle.map_or_else(|| store::lifecycle::infer(&about, &faults, &results), Vec::from);
-        Ok(Recording { about, results, history, messages, exchanges, faults, lifecycle, logs, turns, why })
+        Ok(Recording { about, results, history, messages, exchanges, faults, lifecycle, logs, turns })
     }
 
     /// The end of the report's time axis, in nanoseconds since the client load began. It is at least one

@@ -77,7 +77,7 @@ fn a_hunt_finds_a_lost_update_and_every_command_replays_it() {
         session.write("bug.json", &schedule);
         assert!(session.expect(0, "test --schedule bug.json", go).contains("as expected"));
         session.expect(1, "test --schedule bug.json --program {} -- counter", go);
-        assert!(session.expect(0, "why bug.json --branches 4 --budget 1h", go).contains('%'));
+        assert!(session.expect(0, "why bug.json --budget 1h", go).contains("fault"));
         session.expect(0, "shrink bug.json", go);
         session.expect(0, "debug bug.json --terminal", go);
     });

@@ -123,7 +123,7 @@ const EXPLAINING: &[Case] = &[
     case("report missing", 255, &["`host runs`"]),
     case("shrink bad/latest --budget 1h", 0, &["n0: read →", "INVALID: Lost element", "next: host debug"]),
     case("shrink good/latest", 255, &["nothing to shrink"]),
-    case("why bad/latest --branches 20 --budget 1h", 0, &["hit this anomaly", "report: bad/"]),
+    case("why bad/latest --budget 1h", 0, &["the bug needs no fault", "report: bad/"]),
     case("why good/latest", 255, &["nothing to explain"]),
     case("debug bad/latest --terminal", 0, &["s >"]).until(CTRL_D).with_own_layout(),
     case("debug missing", 1, &["missing"]),

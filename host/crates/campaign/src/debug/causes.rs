@@ -1,4 +1,4 @@
-//! Produces the first part of the output of `host why`. If a failure needs faults, the output lists them and
+//! Produces the output of `host why`. If a failure needs faults, the output lists them and
 //! shows what the last fault changed. If it needs no fault, the output names the two events whose order
 //! matters. `glomers_search::why` runs the replays, and this module describes their results.
 
@@ -64,6 +64,7 @@ pub fn find(
         })?
     };
     explanation.causes = Causes {
+        problem: problem.to_string(),
         faults: necessity.faults,
         needs_fault: necessity.needs_fault,
         undecided_faults: necessity.undecided,

@@ -86,7 +86,6 @@ async function begin() {
   listFaults();
   makeOverview();
   makeAxis();
-  makeProspects();
   if (!run.imported) {
     makeMessages();
     makeEvents();
