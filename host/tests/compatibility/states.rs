@@ -13,7 +13,7 @@ use serde_json::json;
 use super::fixtures::Fixtures;
 
 fn load_plugin(file: &Path) -> Plugin {
-    load::plugin(file, &fs::read(file).unwrap(), 1).unwrap()
+    load::plugin(file, &fs::read(file).unwrap()).unwrap()
 }
 
 /// A node whose plugin saves exactly this text.

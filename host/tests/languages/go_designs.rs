@@ -21,7 +21,7 @@ fn with_designs(check: impl FnOnce(&Plugin)) {
             fs::copy(build_source(place.path(), "designs", language, SOURCE), &kept).unwrap();
             kept.display().to_string()
         });
-        check(&load::plugin(file.as_ref(), &fs::read(&file).unwrap(), 1).unwrap());
+        check(&load::plugin(file.as_ref(), &fs::read(&file).unwrap()).unwrap());
     });
 }
 

@@ -32,7 +32,7 @@ fn build(language: &Language, edition: &str) -> Plugin {
         fs::copy(build_source(place.path(), "timers", language, &source), &kept).unwrap();
         kept.display().to_string()
     });
-    load::plugin(file.as_ref(), &fs::read(&file).unwrap(), 1).unwrap()
+    load::plugin(file.as_ref(), &fs::read(&file).unwrap()).unwrap()
 }
 
 #[derive(Default)]

@@ -14,7 +14,7 @@ use super::support::{build_source, host_ok, idioms, new_project};
 
 /// Returns a node that has replied to `init`, and its plugin.
 fn start(file: &Path) -> (Driver, Plugin) {
-    let plugin = load::plugin(file, &fs::read(file).unwrap(), 1).unwrap();
+    let plugin = load::plugin(file, &fs::read(file).unwrap()).unwrap();
     let node = Driver::started(&plugin, &[]);
     assert_eq!(node.sent_to("c1")[0]["type"], "init_ok");
     (node, plugin)

@@ -29,7 +29,7 @@ fn versions(language: &Language, source: &str) -> [Plugin; 2] {
     let marker = wasm.windows(MARKER.len()).position(|bytes| bytes == MARKER).expect("it has the marker");
     b"AB".map(|letter| {
         wasm[marker + MARKER.len()] = letter;
-        load::plugin(Path::new("native"), &wasm, 1).unwrap()
+        load::plugin(Path::new("native"), &wasm).unwrap()
     })
 }
 

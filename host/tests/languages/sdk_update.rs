@@ -162,7 +162,7 @@ fn a_directory_without_an_sdk_gets_advice() {
 fn inits_after_a_swap(place: &Path, language: &Language) -> u64 {
     let source = root().join(format!("host/tests/languages/sdk_update/{}.txt", language.name));
     let file = build_source(place, "released", language, &fs::read_to_string(source).unwrap());
-    let plugin = load::plugin(&file, &fs::read(&file).unwrap(), 1).unwrap();
+    let plugin = load::plugin(&file, &fs::read(&file).unwrap()).unwrap();
     let mut driver: Driver = Driver::started(&plugin, &[]);
     assert_eq!(driver.ask("read")["inits"], 1);
     assert_eq!((driver.try_swap(&plugin, false), &*driver.take_warnings()), (Ok(()), ""));

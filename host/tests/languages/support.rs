@@ -79,7 +79,7 @@ pub fn read_source(directory: &str, language: &Language) -> String {
 pub fn load_text(language: &Language, text: &str) -> Plugin {
     let place = tempfile::tempdir().unwrap();
     let file = build_source(place.path(), "loaded", language, text);
-    load::plugin(&file, &fs::read(&file).unwrap(), 1).unwrap()
+    load::plugin(&file, &fs::read(&file).unwrap()).unwrap()
 }
 
 /// A g-counter with the work that surrounds a state: an `init` with an effect, periodic gossip, a lock across a call, and a buffered

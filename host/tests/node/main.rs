@@ -9,7 +9,6 @@ mod cluster;
 mod contract;
 mod conversation;
 mod core_example;
-mod crowd;
 mod disk;
 mod embedding;
 mod first_use;

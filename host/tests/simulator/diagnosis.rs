@@ -230,7 +230,7 @@ fn exceeding_the_memory_limit_is_a_typed_cause() {
     let spec: TestSpec =
         "--node-count 1 --max-memory 1MiB --rate 100 --awkward-values large".parse().unwrap();
     let path = glomers_test_support::plugins::plugins().join("saboteur.wasm");
-    let plugin = load::plugin(&path, &load::read(&path).unwrap(), 1).unwrap();
+    let plugin = load::plugin(&path, &load::read(&path).unwrap()).unwrap();
     let name = PluginName { name: "saboteur".to_owned(), hash: None };
     let subject = std::sync::Arc::new(PluginSubject {
         fakes: Vec::new(),

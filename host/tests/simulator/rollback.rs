@@ -38,7 +38,7 @@ fn sweep(workload: &'static str, successor: char, seeds: u64) -> (usize, usize) 
         file(successor)
     );
     let spec: TestSpec = flags.parse().unwrap();
-    let plugin = |letter| load::plugin("unstable".as_ref(), &unstable::version(letter), 3).unwrap();
+    let plugin = |letter| load::plugin("unstable".as_ref(), &unstable::version(letter)).unwrap();
     let name = PluginName { name: "unstable".to_owned(), hash: None };
     let subject = std::sync::Arc::new(PluginSubject {
         fakes: Vec::new(),

@@ -31,9 +31,9 @@ pub trait Loader {
         Ok(name.into())
     }
 
-    /// Compiles a plugin, read from `path`, for a cluster of `nodes` nodes.
-    fn compile_plugin(&self, path: &Path, wasm: &[u8], nodes: usize) -> Result<Plugin> {
-        load::tiered_plugin(path, wasm, nodes)
+    /// Compiles a plugin that was read from `path`.
+    fn compile_plugin(&self, path: &Path, wasm: &[u8]) -> Result<Plugin> {
+        load::tiered_plugin(path, wasm)
     }
 
     /// Builds a program for the simulator. If the program cannot be simulated, the error gives the cause,

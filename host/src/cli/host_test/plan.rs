@@ -96,8 +96,8 @@ impl Loader for Arguments {
         }
     }
 
-    fn compile_plugin(&self, path: &Path, wasm: &[u8], nodes: usize) -> Result<Plugin> {
-        plugin::compile(path, wasm, nodes)
+    fn compile_plugin(&self, path: &Path, wasm: &[u8]) -> Result<Plugin> {
+        plugin::compile(path, wasm)
     }
 
     fn build_program(&self, path: &Path, advice: &dyn Fn(&Native) -> String) -> Result<Program> {

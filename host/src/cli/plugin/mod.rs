@@ -54,19 +54,19 @@ impl From<LogLevel> for Level {
 /// Puts a plugin's optimized code in the cache.
 pub(super) fn optimize(path: &Path) -> Result<()> {
     let wasm = read(path)?;
-    while_compiling(path, || load::plugin(path, &wasm, 1)).map(drop)
+    while_compiling(path, || load::plugin(path, &wasm)).map(drop)
 }
 
 /// Loads a plugin for a short check.
 pub(super) fn load_for_check(path: &Path) -> Result<Plugin> {
-    let (wasm, engine) = (read(path)?, load::engine(1)?);
+    let (wasm, engine) = (read(path)?, load::engine()?);
     while_compiling(path, || Ok(draft::load_for_check(engine, &Cache::for_user(), &wasm)?))
         .with_context(|| format!("cannot use {}", path.display()))
 }
 
-/// Compiles a plugin for a simulation with the given number of nodes.
-pub(super) fn compile(path: &Path, wasm: &[u8], nodes: usize) -> Result<Plugin> {
-    while_compiling(path, || load::tiered_plugin(path, wasm, nodes))
+/// Compiles a plugin for a simulation.
+pub(super) fn compile(path: &Path, wasm: &[u8]) -> Result<Plugin> {
+    while_compiling(path, || load::tiered_plugin(path, wasm))
 }
 
 fn while_compiling(path: &Path, compile: impl FnOnce() -> Result<Plugin>) -> Result<Plugin> {

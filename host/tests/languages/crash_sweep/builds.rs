@@ -25,7 +25,7 @@ impl Builds {
             if !has_handover {
                 hide_interface(&mut wasm, "handover");
             }
-            load::plugin(file.as_ref(), &wasm, 1).unwrap()
+            load::plugin(file.as_ref(), &wasm).unwrap()
         });
         Builds { good, bad, has_handover }
     }

@@ -28,7 +28,7 @@ impl Versions {
             let lines = source.lines().map(|line| if line.starts_with(other) { "" } else { line });
             let lines: Vec<_> = lines.map(|line| line.trim_start_matches(own)).collect();
             let file = build_source(place.path(), "designs", language, &lines.join("\n"));
-            load::plugin(&file, &fs::read(&file).unwrap(), 1).unwrap()
+            load::plugin(&file, &fs::read(&file).unwrap()).unwrap()
         });
         Versions { old, new, source, file: language.markers[0] }
     }

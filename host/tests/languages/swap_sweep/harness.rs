@@ -76,7 +76,7 @@ impl Sweep {
     pub fn new(plugin: &Path, flags: &str) -> Sweep {
         let wasm = load::read(plugin).unwrap();
         let versions = [ignoring_selectors(&wasm), crashing_on(&wasm, Events::NONE)]
-            .map(|it| load::plugin(plugin, &it, 1).unwrap());
+            .map(|it| load::plugin(plugin, &it).unwrap());
         let spec = FLAGS.parse::<TestSpec>().unwrap().overlay(&flags.parse().unwrap()).unwrap();
         let test = spec.test(Files.workload(&spec.workload, spec.setup().limits).unwrap(), Seed(1)).unwrap();
         let mut sweep = Sweep { versions, spec, test, entries: Vec::new(), tail_ns: 0 };
@@ -91,7 +91,7 @@ impl Sweep {
     pub fn without_state(mut self, plugin: &Path) -> Sweep {
         let mut wasm = load::read(plugin).unwrap();
         ["migrate", "handover"].into_iter().for_each(|interface| hide_interface(&mut wasm, interface));
-        self.versions[1] = load::plugin(plugin, &wasm, 1).unwrap();
+        self.versions[1] = load::plugin(plugin, &wasm).unwrap();
         self.spec = self.spec.overlay(&"--swap-fresh".parse().unwrap()).unwrap();
         self
     }

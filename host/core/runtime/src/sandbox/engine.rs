@@ -38,15 +38,6 @@ impl Sandbox {
         Sandbox::with(&config())
     }
 
-    /// Creates an engine for thousands of instances of one component. On Linux, they share identical memory
-    /// pages.
-    pub fn for_crowd() -> wasmtime::Result<Sandbox> {
-        let config = config();
-        #[cfg(target_os = "linux")]
-        let config = super::dedup::share(config);
-        Sandbox::with(&config)
-    }
-
     /// An engine for stdio programs, which run on fibers. Only programs that start threads get shared memory.
     pub(crate) fn for_programs(tier: Tier, has_shared_memory: bool) -> wasmtime::Result<Sandbox> {
         let mut config = config();

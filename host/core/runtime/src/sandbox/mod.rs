@@ -7,8 +7,6 @@ pub mod cache;
 mod compilation;
 pub mod contract;
 pub(crate) mod deadline;
-#[cfg(target_os = "linux")]
-mod dedup;
 mod engine;
 pub(crate) mod exception;
 pub mod file_lock;

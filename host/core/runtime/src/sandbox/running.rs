@@ -6,8 +6,6 @@ use wasmtime::component::{ComponentNamedList, Instance, InstancePre, Lift, Lower
 use wasmtime::{Result, Store, WasmBacktrace};
 
 use super::deadline::Deadline;
-#[cfg(target_os = "linux")]
-use super::dedup;
 use super::engine;
 use super::limits::Limits;
 use super::state::State;
@@ -21,9 +19,6 @@ pub struct Running<H: Surroundings + ?Sized> {
     has_deep_stack: bool,
     /// The number of calls until [`heap::keep_headroom`] is due.
     calls_until_heap_check: usize,
-    /// The instance's memories, if its engine deduplicates pages.
-    #[cfg(target_os = "linux")]
-    memories: Vec<std::sync::Arc<dedup::Memory>>,
 }
 
 impl<H: Surroundings + ?Sized> Running<H> {
@@ -40,13 +35,8 @@ impl<H: Surroundings + ?Sized> Running<H> {
         store.limiter(State::meter);
         store.epoch_deadline_callback(|mut store| store.data_mut().deadline.check());
         store.set_epoch_deadline(1);
-        // Memories created earlier on this thread belong to other stores.
-        #[cfg(target_os = "linux")]
-        drop(dedup::take_created());
         let has_deep_stack = stack::is_deep(pre.engine());
         let instance = stack::call(has_deep_stack, || pre.instantiate(&mut store));
-        #[cfg(target_os = "linux")]
-        let memories = dedup::take_created();
         match instance.and_then(|instance| find(&instance, &mut store)) {
             Ok(found) => {
                 let running = Running {
@@ -54,8 +44,6 @@ impl<H: Surroundings + ?Sized> Running<H> {
                     limits,
                     has_deep_stack,
                     calls_until_heap_check: heap::MIN_EVENTS,
-                    #[cfg(target_os = "linux")]
-                    memories,
                 };
                 Ok((running, found))
             }
@@ -80,13 +68,6 @@ impl<H: Surroundings + ?Sized> Running<H> {
         self.store.data_mut().words().clear();
         let result = stack::call(self.has_deep_stack, || call(&mut self.store));
         self.store.data_mut().flush_streams();
-        #[cfg(target_os = "linux")]
-        for memory in &self.memories {
-            // SAFETY: the memory belongs to `self.store`, which is borrowed exclusively. The call has
-            // returned, and `R` cannot borrow from the store, so no guest code runs and no reference into the
-            // memory exists.
-            unsafe { memory.share() };
-        }
         result.map_err(|error| trap(&mut self.store, &error, &self.limits))
     }
 

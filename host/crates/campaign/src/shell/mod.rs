@@ -118,7 +118,7 @@ pub type Concluder = Arc<dyn Fn(Result<Conclusion>, bool) + Send + Sync>;
 /// builds have the same name.
 pub fn keep_build(component: &Path, nodes: usize, scratch: &Path) -> Result<Version> {
     let wasm = load::read(component)?;
-    let plugin = load::live_plugin(component, &wasm, nodes)?;
+    let plugin = load::live_plugin(component, &wasm)?;
     let directory = scratch.join(builds::DIRECTORY).join(&blake3::hash(&wasm).to_hex()[..16]);
     let copy = directory.join(component.file_name().unwrap_or_default());
     if !copy.exists() {
@@ -311,8 +311,8 @@ impl Loader for Loaded<'_> {
         Ok(self.workload.clone())
     }
 
-    fn compile_plugin(&self, path: &Path, wasm: &[u8], nodes: usize) -> Result<Plugin> {
+    fn compile_plugin(&self, path: &Path, wasm: &[u8]) -> Result<Plugin> {
         let known = self.builds.iter().find(|build| Path::new(&build.name) == path);
-        known.map_or_else(|| load::live_plugin(path, wasm, nodes), |build| Ok(build.plugin.clone()))
+        known.map_or_else(|| load::live_plugin(path, wasm), |build| Ok(build.plugin.clone()))
     }
 }

@@ -94,7 +94,7 @@ pub fn is_bare_name(plugin: &str) -> bool {
 fn load_plugin(name: &str, nodes: usize, loader: &dyn Loader) -> Result<(Plugin, PluginName)> {
     let path = loader.find_plugin(name)?;
     let wasm = load::read(&path)?;
-    let (hash, plugin) = (blake3::hash(&wasm).to_string(), loader.compile_plugin(&path, &wasm, nodes)?);
+    let (hash, plugin) = (blake3::hash(&wasm).to_string(), loader.compile_plugin(&path, &wasm)?);
     components::remember(&hash, wasm.into());
     Ok((plugin, PluginName { name: name.to_owned(), hash: Some(hash) }))
 }
@@ -159,7 +159,7 @@ impl Subject for PluginSubject {
     fn instrumented(&self, test: &Test, loader: &dyn Loader) -> Result<(Arc<dyn Subject>, Probes)> {
         let path = loader.find_plugin(&self.name.name)?;
         let built = loader.during(BUILD_ACTIVITY, || coverage::plugin(&path))?;
-        let plugin = loader.compile_plugin(&path, &built.wasm, test.options.nodes.len())?;
+        let plugin = loader.compile_plugin(&path, &built.wasm)?;
         Ok((Arc::new(PluginSubject { plugin, ..self.clone() }.with_optimizer(test)), built.probes))
     }
 }

@@ -8,10 +8,6 @@ use glomers_runtime::guest::{Cache, Limits, Plugin, Sandbox, draft};
 use glomers_simulator::workload::Definition;
 use glomers_simulator::workload::component::Component;
 
-/// Clusters with at least this many nodes run on an engine that shares memory pages between nodes. Smaller
-/// clusters need little memory, so they use the ordinary engine and can reuse the code compiled for it.
-const CROWD: usize = 1000;
-
 /// The file name suffix that distinguishes a workload component from a plugin of the same name, as in
 /// `lock-workload.wasm`.
 pub const WORKLOAD_SUFFIX: &str = "-workload";
@@ -21,40 +17,29 @@ pub fn read(path: &Path) -> Result<Vec<u8>> {
     std::fs::read(path).with_context(|| format!("cannot read {}", path.display()))
 }
 
-/// Returns the process-wide engine for a cluster of `nodes` nodes. Engines are static, because the ticker
-/// that interrupts guests must keep running as long as any guest exists.
-pub fn engine(nodes: usize) -> Result<&'static Sandbox> {
-    type Engine = LazyLock<wasmtime::Result<Sandbox>>;
-    static ENGINES: [Engine; 2] = [LazyLock::new(Sandbox::new), LazyLock::new(Sandbox::for_crowd)];
-    let engine = &ENGINES[usize::from(nodes >= CROWD)];
-    engine.as_ref().map_err(|error| anyhow!("cannot start the WebAssembly engine: {error:#}"))
+/// Returns the process-wide engine. It is static, because the ticker that interrupts guests must keep running
+/// as long as any guest exists.
+pub fn engine() -> Result<&'static Sandbox> {
+    static ENGINE: LazyLock<wasmtime::Result<Sandbox>> = LazyLock::new(Sandbox::new);
+    ENGINE.as_ref().map_err(|error| anyhow!("cannot start the WebAssembly engine: {error:#}"))
 }
 
-/// Compiles a plugin, read from `path`, for a cluster of `nodes` nodes.
-pub fn plugin(path: &Path, wasm: &[u8], nodes: usize) -> Result<Plugin> {
-    Plugin::load(engine(nodes)?, &Cache::for_user(), wasm)
-        .with_context(|| format!("cannot use {}", path.display()))
+/// Compiles a plugin that was read from `path`.
+pub fn plugin(path: &Path, wasm: &[u8]) -> Result<Plugin> {
+    Plugin::load(engine()?, &Cache::for_user(), wasm).with_context(|| format!("cannot use {}", path.display()))
 }
 
 /// Like [`plugin`], but a large plugin that was built with the fast draft profile starts on unoptimized
 /// baseline code. Only a subject that has an optimizer may run the returned plugin.
-pub fn tiered_plugin(path: &Path, wasm: &[u8], nodes: usize) -> Result<Plugin> {
-    // A large cluster skips the baseline tier, because only the optimizing engine shares memory between
-    // nodes.
-    if nodes >= CROWD {
-        return plugin(path, wasm, nodes);
-    }
-    draft::load_for_simulation(engine(nodes)?, &Cache::for_user(), wasm)
+pub fn tiered_plugin(path: &Path, wasm: &[u8]) -> Result<Plugin> {
+    draft::load_for_simulation(engine()?, &Cache::for_user(), wasm)
         .with_context(|| format!("cannot use {}", path.display()))
 }
 
 /// Like [`tiered_plugin`], for a live run, which cannot restart on optimized code. The baseline code
 /// therefore gets the same stack size as on a real node.
-pub(crate) fn live_plugin(path: &Path, wasm: &[u8], nodes: usize) -> Result<Plugin> {
-    if nodes >= CROWD {
-        return plugin(path, wasm, nodes);
-    }
-    draft::load_for_check(engine(nodes)?, &Cache::for_user(), wasm)
+pub(crate) fn live_plugin(path: &Path, wasm: &[u8]) -> Result<Plugin> {
+    draft::load_for_check(engine()?, &Cache::for_user(), wasm)
         .with_context(|| format!("cannot use {}", path.display()))
 }
 
@@ -63,7 +48,7 @@ pub fn workload(path: &Path, limits: Limits) -> Result<Definition> {
     let wasm = read(path)?;
     let stem = path.file_stem().unwrap_or_default().to_string_lossy();
     let name = stem.trim_end_matches(WORKLOAD_SUFFIX);
-    let component = Component::load(engine(1)?, &Cache::for_user(), name, &wasm, limits);
+    let component = Component::load(engine()?, &Cache::for_user(), name, &wasm, limits);
     let component =
         component.map_err(|reason| anyhow!("cannot use {} as a workload: {reason}", path.display()))?;
     Ok(Definition::Component(component))

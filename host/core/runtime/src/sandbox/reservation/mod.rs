@@ -48,13 +48,6 @@ impl ProcessLimits {
     }
 }
 
-/// Whether the process has an address-space limit. An engine must then keep the memory settings of
-/// [`configure`].
-#[cfg(target_os = "linux")]
-pub(crate) fn is_short() -> bool {
-    ProcessLimits::get().address_space.is_some()
-}
-
 /// Under an address-space limit, configures memories to reserve only their current size.
 pub(super) fn configure(config: &mut Config) {
     let Some(growth) = shared_growth() else { return };
