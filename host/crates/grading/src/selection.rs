@@ -9,6 +9,7 @@ use glomers_toolchains::from_here;
 use glomers_toolchains::program::Variant;
 
 use super::assignment::{Assignment, Claim, Entry, Obstacle};
+use super::pins::PLACEHOLDER;
 use super::discovery::{self, Candidate, Discovery, Omission};
 use super::list::{CHALLENGES, Challenge};
 use super::pins::{self, Pinned};
@@ -210,12 +211,10 @@ fn repository(requested: &[&'static Challenge], work: Work<'_>) -> Result<Select
     let advice = unknown.filter(|_| !has_commands).map(|project| {
         format!(
             "{} is a node in {}, which the simulator cannot run. To grade it in real time, pass --bin, or give each challenge \
-             its command in {}{}:\n\n[challenges]\n{}",
+             its command in {}:\n\n[challenges]\n1 = {{ command = \"{PLACEHOLDER} start it>\", build = \"{PLACEHOLDER} build it>\" }}",
             project.file,
             project.language,
             project_file::NAME,
-            if project.pins.contains(pins::PLACEHOLDER) { ". Replace the placeholders in this draft" } else { "" },
-            project.pins
         )
     });
     if let Some(advice) = advice.as_ref().filter(|_| candidates.is_empty() && pinned.is_empty()) {
@@ -268,8 +267,9 @@ fn no_solution(omissions: &[Omission], requested: &[&'static Challenge]) -> anyh
     let first = requested.first().unwrap_or(&&CHALLENGES[0]).id;
     anyhow!(
         "found no solution, so nothing was tested.{}{list}\n\
+         The search skips tests, links, hidden directories, and those of dependencies or build output.\n\
          Name your program with --program PATH or --bin FILE, or start one: {HOST} new --challenge {first}",
-        if list.is_empty() { "" } else { " The search skipped:" }
+        if list.is_empty() { "" } else { " These are not graded:" }
     )
 }
 

@@ -1,11 +1,10 @@
-//! Recognizes nodes in languages that the simulator cannot run, so that the user gets a command for
-//! `host.toml`.
+//! Recognizes nodes in languages that the simulator cannot run, so that the user learns how to grade them.
 
 use glomers_campaign::trial::spec::shell::quoted_path;
 use glomers_toolchains::from_here;
 
 use super::tree::{Source, Tree};
-use super::{Program, is_node, mentions_reply, repository_of, suggestions};
+use super::{Program, is_node, mentions_reply};
 
 /// A language that runs only natively.
 struct Language {
@@ -58,18 +57,11 @@ pub(crate) struct Project {
     pub language: &'static str,
     /// A source file that mentions Maelstrom's protocol.
     pub file: String,
-    /// The suggested lines for the `[challenges]` table of `host.toml`.
-    pub pins: String,
 }
 
 /// The source file extensions of the languages that run only natively.
 pub fn extensions() -> impl Iterator<Item = &'static str> {
     LANGUAGES.iter().flat_map(|language| language.extensions).copied()
-}
-
-/// The name of the language that has this extension.
-pub(super) fn language_of(extension: &str) -> Option<&'static str> {
-    LANGUAGES.iter().find(|language| language.extensions.contains(&extension)).map(|language| language.name)
 }
 
 /// The scripts that name their interpreter and handle a workload's requests.
@@ -93,10 +85,6 @@ pub(super) fn project(tree: &Tree, programs: &[Program<'_>]) -> Option<Project> 
     LANGUAGES.iter().filter(|language| !has_script(language.name)).find_map(|language| {
         let nodes = || tree.with_extension(language.extensions).filter(|source| is_node(&[source]));
         let source = nodes().find(|source| mentions_reply(&[source])).or_else(|| nodes().next())?;
-        let file = from_here(&source.path);
-        let root = repository_of(&tree.root).unwrap_or(&tree.root);
-        let sources: Vec<_> = tree.with_extension(language.extensions).collect();
-        let pins = suggestions::table(&sources, language.interpreter, root);
-        Some(Project { language: language.name, file, pins })
+        Some(Project { language: language.name, file: from_here(&source.path) })
     })
 }

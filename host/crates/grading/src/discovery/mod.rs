@@ -1,14 +1,12 @@
 //! Finds the node programs and plugins below a directory. It reads source text only, so it needs no toolchain
 //! and runs nothing.
 
-mod build_files;
 mod foreign;
 mod go;
 mod maelstrom;
 mod omissions;
 mod rust;
 mod scripts;
-mod suggestions;
 mod tree;
 
 use std::path::{Path, PathBuf};
@@ -19,7 +17,7 @@ use glomers_toolchains::program::Variant;
 
 pub use self::foreign::extensions as foreign_extensions;
 pub(super) use self::omissions::Omission;
-use self::tree::{Skip, Source, Tree};
+use self::tree::{Source, Tree};
 use super::names::Hint;
 use super::solution::Solution;
 
@@ -61,9 +59,9 @@ pub(super) struct Discovery {
     pub candidates: Vec<Candidate>,
     /// The `host.toml` files, outermost first.
     pub project_files: Vec<PathBuf>,
-    /// A node in a language for which no command can be guessed.
+    /// A node in a language that needs a command.
     pub unknown: Option<foreign::Project>,
-    /// The skipped programs. If the search found no solution, this lists all source code.
+    /// The skipped programs.
     pub omissions: Vec<Omission>,
 }
 
@@ -104,11 +102,7 @@ impl Discovery {
         let silent =
             |other: &Program<'_>| Omission::new(&other.path, "it does not mention Maelstrom's protocol");
         omissions.extend(others.iter().filter(is_missed).map(silent));
-        let demos = tree.skipped.iter().filter(|(_, skip)| *skip == Skip::Demos);
-        omissions.extend(demos.map(|(directory, _)| Omission::of_demos(directory)));
-        if is_empty {
-            omissions = omissions::complete(omissions, &tree);
-        }
+        omissions.extend(tree.demos.iter().map(|directory| Omission::of_demos(directory)));
         Ok(Discovery { candidates, unknown, omissions, project_files: tree.project_files })
     }
 

@@ -22,7 +22,7 @@ struct Script<'t> {
     loads: Vec<usize>,
 }
 
-pub(super) fn is_script(source: &Source) -> bool {
+fn is_script(source: &Source) -> bool {
     match source.extension() {
         "" => ["python", "node", "deno", "bun"].iter().any(|interpreter| source.is_run_by(interpreter)),
         extension => EXTENSIONS.contains(&extension),
@@ -135,7 +135,7 @@ fn is_node(source: &Source) -> bool {
 }
 
 /// Whether a file is a test, a configuration, a declaration, or compiled from the TypeScript file beside it.
-pub(super) fn is_auxiliary(source: &Source, root: &Path) -> bool {
+fn is_auxiliary(source: &Source, root: &Path) -> bool {
     let stem = source.path.file_stem().unwrap_or_default().to_string_lossy();
     let is_test_directory =
         |name: &std::ffi::OsStr| ["test", "tests", "__tests__"].iter().any(|known| name == *known);

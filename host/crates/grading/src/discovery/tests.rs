@@ -165,20 +165,10 @@ fn solutions_inside_maelstrom_are_found_and_its_demos_are_not() {
 }
 
 #[test]
-fn source_code_without_a_solution_is_reported_and_other_files_are_not() {
-    for (path, text, expected) in [
-        ("hello.py", "print(1)", "hello.py"),
-        ("tests/echo.py", "'init_ok'", "tests/echo.py"),
-        ("node/node.go", "package node", "node/node.go"),
-        ("src/lib.rs", "", "src/lib.rs"),
-        ("Main.java", "class Main {}", "Main.java"),
-        ("node.rkt", "", "node.rkt"),
-        ("node.sh", "jq '.type = \"init_ok\"'", "node.sh"),
-        ("dist/echo.js", "", "dist"),
-        (".mine/echo.js", "'init_ok'", ".mine"),
-        ("big.js", &" ".repeat(1 << 20), "big.js"),
-    ] {
-        assert_eq!((found(&[(path, text)]), omitted(&[(path, text)])), (vec![], vec![expected.to_owned()]));
+fn only_a_program_that_may_be_a_solution_is_reported() {
+    assert_eq!(omitted(&[("hello.py", "print(1)")]), ["hello.py"]);
+    for path in ["tests/echo.py", "dist/echo.js", ".mine/echo.js"] {
+        assert_eq!(found(&[(path, "'init_ok'")]), [""; 0]);
     }
     let files = [
         ("README.md", "init_ok"),
@@ -252,121 +242,4 @@ fn an_imported_script_may_be_a_program() {
         [("echo.py", "import node\nnode.run('echo_ok')"), ("node.py", "import echo\nreply = 'init_ok'")];
     assert_eq!(found(&files), ["echo.py"]);
     assert_eq!(found(&[files[0], files[1], ("ids.py", "import node")]), ["echo.py?", "ids.py"]);
-}
-
-/// The entry point of a node in any compiled language.
-const NATIVE_MAIN: &str = "int main() { init_ok }";
-
-/// The suggested lines of `host.toml` for a repository with these files.
-fn suggested(files: &[(&str, &str)]) -> String {
-    let files = [files, &[(".git/HEAD", "")]].concat();
-    let pins = search(&files, |found| vec![found.unknown.unwrap().pins]).concat();
-    pins.parse::<toml::Table>().unwrap();
-    pins
-}
-
-#[test]
-fn a_command_is_suggested_if_a_build_file_declares_the_program() {
-    let pom =
-        "<artifactId>x</artifactId><version>2</version><build><goal>shade</goal><mainClass>N</mainClass>";
-    let zig = r#"const e = b.addExecutable(.{ .name = "x", .root_source_file = b.path("n.zig") }); b.installArtifact(e);"#;
-    for (source, file, text, command) in [
-        ("N.kt", "build.gradle.kts", "application { mainClass = \"NKt\" }", "build/install/a/bin/a"),
-        ("N.java", "pom.xml", pom, "java -jar target/x-2.jar"),
-        ("n.cpp", "CMakeLists.txt", "project(x)\nADD_EXECUTABLE(${PROJECT_NAME}\n n.cpp)", "build/x"),
-        ("n.c", "Makefile", "all: x\nx: n.c\n\t$(CC) -o $@ $^\n", "./x"),
-        ("N.cs", "X.csproj", "<OutputType>Exe</OutputType>", "dotnet bin/node/X.dll"),
-        ("n.ex", "mix.exs", "[app: :x, escript: [main_module: N]]", "./x"),
-        ("N.hs", "p.cabal", "\nexecutable y\n main-is: Y.hs\nexecutable x\n main-is: N.hs", "exe:x"),
-        ("n.ml", "dune", "(executables (names m n))", "_build/default/n.exe"),
-        ("n.zig", "build.zig", zig, "zig-out/bin/x"),
-    ] {
-        let (source, file) = (format!("a/{source}"), format!("a/{file}"));
-        let with = |text| suggested(&[(&source, NATIVE_MAIN), (&file, text), ("a/dune-project", "")]);
-        let pins = with(text);
-        assert!(pins.contains("cd a && ") && pins.contains(command) && !pins.contains("TODO"), "{pins}");
-        assert_eq!(
-            with(""),
-            format!(r#"1 = {{ command = "<TODO: start {source}>", build = "<TODO: build it>" }}"#)
-        );
-    }
-}
-
-#[test]
-fn a_build_file_that_computes_its_output_gets_a_placeholder() {
-    for (file, text) in [
-        ("CMakeLists.txt", "project(p)\nadd_executable(${name} n.c)"),
-        ("CMakeLists.txt", "project(p)\nadd_executable(x other.c)\n# add_executable(y n.c)"),
-        ("CMakeLists.txt", "project(p)\nif(ALL)\nadd_executable(x n.c)\nendif()"),
-        ("CMakeLists.txt", "project(p)\nset(CMAKE_RUNTIME_OUTPUT_DIRECTORY bin)\nadd_executable(x n.c)"),
-        ("CMakeLists.txt", "project(p)\nadd_executable(`x` n.c)"),
-        ("Makefile", "$(OUT)/x: n.c\n\tcc -o $@ n.c"),
-        ("Makefile", "n.o: n.c\n\tcc -c -o $@ n.c"),
-        ("Makefile", "all: n.c\n\tcc n.c"),
-    ] {
-        assert!(suggested(&[("n.c", NATIVE_MAIN), (file, text)]).contains("<TODO: start n.c>"), "{text}");
-    }
-}
-
-#[test]
-fn each_program_is_suggested_for_its_own_challenge() {
-    let pins = suggested(&[
-        ("p/CMakeLists.txt", "project(p)\nadd_subdirectory(kafka/part-b)\nadd_executable(sum sum.cpp)"),
-        ("p/kafka/part-b/CMakeLists.txt", "add_executable(log main.cpp)"),
-        ("p/kafka/part-b/main.cpp", NATIVE_MAIN),
-        ("p/sum.cpp", "int main() { add_ok }"),
-        ("p/messages.cpp", "echo_ok txn_ok"),
-        ("p/tests/echo.cpp", NATIVE_MAIN),
-    ]);
-    let starts: Vec<_> = pins.lines().map(|line| line.split_once(", build").unwrap().0).collect();
-    assert_eq!(
-        starts,
-        [r#"4 = { command = "cd p && build/sum""#, r#"5b = { command = "cd p && build/kafka/part-b/log""#]
-    );
-    assert_eq!(
-        suggested(&[("ids.rb", "generate_ok"), ("node.rb", "init_ok")]),
-        r#"2 = { command = "ruby ids.rb" }"#
-    );
-}
-
-#[test]
-fn a_main_class_serves_only_its_own_challenges() {
-    let gradle = [("a/build.gradle", "application { mainClass = 'Echo' }"), ("gradlew", "")];
-    let with = |sources: &[_]| suggested(&[sources, &gradle].concat());
-    let pins = with(&[("a/Echo.java", NATIVE_MAIN), ("a/Kafka.java", NATIVE_MAIN)]);
-    assert!(
-        pins.contains("../gradlew -q installDist\" }\n5 = { command = \"<TODO: start a/Kafka.java>"),
-        "{pins}"
-    );
-    let pins = with(&[("a/App.java", NATIVE_MAIN), ("a/Echo.java", ""), ("a/Kafka.java", "")]);
-    assert_eq!(pins.matches("bin/a <TODO: arguments, if any>").count(), 2, "{pins}");
-}
-
-#[test]
-fn a_program_owns_the_libraries_that_no_other_program_uses() {
-    let mentions = |files: &[(&str, &str)]| {
-        search(files, |found| found.candidates.iter().map(|it| format!("{:?}", it.mentions)).collect())
-    };
-    let go_main = "package main\n\nimport \"glomers/node\"\n\nfunc main() {}\n";
-    let go_library = "package node\n\nconst reply = \"broadcast_ok\"\n";
-    let rust_main = "fn main() { node::serve() }";
-    let script = "import node\nimport helper\nnode.run()\n";
-    for files in [
-        [("go.mod", GO_MOD), ("node/node.go", go_library), ("main.go", go_main), ("other/main.go", go_main)],
-        [
-            ("Cargo.toml", "[package]\nname = \"node\"\n"),
-            ("src/lib.rs", "enum Reply { BroadcastOk { in_reply_to: u64 } }"),
-            ("src/main.rs", rust_main),
-            ("src/bin/other.rs", rust_main),
-        ],
-        [
-            ("helper.py", "import node\n"),
-            ("node.py", "OK = 'broadcast_ok'\n"),
-            ("main.py", script),
-            ("other.py", script),
-        ],
-    ] {
-        assert_eq!(mentions(&files[..3]), ["[3]"], "{files:?}");
-        assert_eq!(mentions(&files), ["[]", "[]"], "{files:?}");
-    }
 }

@@ -25,21 +25,6 @@ const TOOLS: [&str; 9] =
     ["node_modules", "__pycache__", "site-packages", ".git", ".hg", ".jj", ".cache", ".local", ".cargo"];
 const TOOL_MARKERS: [&str; 2] = ["CACHEDIR.TAG", "pyvenv.cfg"];
 
-/// Why a directory is not searched.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Skip {
-    /// A cache, installed packages, the plugin SDK, or version control.
-    Tool,
-    Demos,
-    Maelstrom,
-    Store,
-    Hidden,
-    Name,
-    /// A symbolic link, which could form a cycle.
-    Link,
-    Unreadable,
-}
-
 /// A source file or a manifest.
 pub(super) struct Source {
     pub path: PathBuf,
@@ -55,9 +40,8 @@ pub(super) struct Tree {
     /// The source directories of plugins. Their files are not among `sources`.
     pub plugins: Vec<PathBuf>,
     pub project_files: Vec<PathBuf>,
-    /// The files that are not among `sources`.
-    pub other_files: Vec<PathBuf>,
-    pub skipped: Vec<(PathBuf, Skip)>,
+    /// The directories of Maelstrom's own programs.
+    pub demos: Vec<PathBuf>,
 }
 
 impl Source {
@@ -115,7 +99,7 @@ impl Source {
 impl Tree {
     pub fn read(root: &Path) -> Result<Tree> {
         let root = dunce::canonicalize(root).with_context(|| format!("cannot find {}", root.display()))?;
-        let (mut files, mut plugins, mut skipped, mut count) = (Vec::new(), Vec::new(), Vec::new(), 0);
+        let (mut files, mut plugins, mut demos, mut count) = (Vec::new(), Vec::new(), Vec::new(), 0);
         let mut pending = vec![root.clone()];
         while let Some(directory) = pending.pop() {
             let is_plugin = is_plugin(&directory);
@@ -123,11 +107,7 @@ impl Tree {
                 files.push(directory.join(project_file::NAME));
                 plugins.push(directory.clone());
             }
-            let Ok(entries) = fs::read_dir(&directory) else {
-                skipped.push((directory, Skip::Unreadable));
-                continue;
-            };
-            for entry in entries.flatten() {
+            for entry in fs::read_dir(&directory).into_iter().flatten().flatten() {
                 count += 1;
                 ensure!(
                     count <= MAX_ENTRIES,
@@ -135,11 +115,12 @@ impl Tree {
                     root.display()
                 );
                 let path = entry.path();
-                match path.is_dir().then(|| skip_of(&path)) {
-                    Some(Some(skip)) => skipped.push((path, skip)),
-                    Some(None) => pending.push(path),
-                    None if maelstrom::is_internal(&path) || glomers_toolchains::is_editor_file(&path) => {}
-                    None => files.push(path),
+                match path.is_dir() {
+                    true if maelstrom::is_demos(&path) => demos.push(path),
+                    true if is_skipped(&path) => {}
+                    true => pending.push(path),
+                    false if maelstrom::is_internal(&path) || glomers_toolchains::is_editor_file(&path) => {}
+                    false => files.push(path),
                 }
             }
         }
@@ -152,15 +133,9 @@ impl Tree {
             .cloned()
             .collect();
         files.retain(|file| !plugins.iter().any(|plugin| file.starts_with(plugin)));
-        skipped.sort_by(|a, b| a.0.cmp(&b.0));
-        let (mut sources, mut other_files) = (Vec::new(), Vec::new());
-        for file in files {
-            match Source::read(&file) {
-                Some(source) => sources.push(source),
-                None => other_files.push(file),
-            }
-        }
-        Ok(Tree { root, sources, plugins, project_files, other_files, skipped })
+        demos.sort();
+        let sources = files.iter().filter_map(|file| Source::read(file)).collect();
+        Ok(Tree { root, sources, plugins, project_files, demos })
     }
 
     pub fn with_extension(&self, extensions: &'static [&str]) -> impl Iterator<Item = &Source> {
@@ -169,13 +144,13 @@ impl Tree {
 }
 
 /// Whether the search reads code with this extension.
-pub(super) fn is_source_extension(extension: &str) -> bool {
+fn is_source_extension(extension: &str) -> bool {
     ["go", "rs"].contains(&extension)
         || scripts::EXTENSIONS.contains(&extension)
-        || foreign::language_of(extension).is_some()
+        || foreign::extensions().any(|it| it == extension)
 }
 
-pub(super) fn belongs_to_tool(directory: &Path) -> bool {
+fn belongs_to_tool(directory: &Path) -> bool {
     let is_sdk = directory.ends_with("glomers")
         && directory.parent().is_some_and(glomers_toolchains::is_plugin)
         && !program::is_program(directory);
@@ -184,36 +159,13 @@ pub(super) fn belongs_to_tool(directory: &Path) -> bool {
         || TOOL_MARKERS.iter().any(|marker| directory.join(marker).exists())
 }
 
-fn skip_of(directory: &Path) -> Option<Skip> {
+/// A directory with an entry `latest` is a store of runs, and a link could form a cycle.
+fn is_skipped(directory: &Path) -> bool {
     let name = directory.file_name().unwrap_or_default().to_string_lossy();
-    let skips = [
-        (Skip::Tool, belongs_to_tool(directory)),
-        (Skip::Demos, maelstrom::is_demos(directory)),
-        (Skip::Maelstrom, maelstrom::is_internal(directory)),
-        (Skip::Store, directory.join("latest").symlink_metadata().is_ok()),
-        (Skip::Hidden, name.starts_with('.')),
-        (Skip::Name, SKIPPED.contains(&&*name)),
-        (Skip::Link, directory.is_symlink()),
-    ];
-    skips.into_iter().find_map(|(skip, applies)| applies.then_some(skip))
-}
-
-/// Whether a directory holds the source of a node plugin. Ordinary projects have `go.mod` and `Cargo.toml`
-/// too, and a workload is not a node.
-pub(super) fn is_plugin(directory: &Path) -> bool {
-    let Some(language) = Language::marked(directory).filter(|_| glomers_toolchains::is_plugin(directory))
-    else {
-        return false;
-    };
-    let marker = language
-        .markers
-        .iter()
-        .find_map(|name| fs::read_to_string(directory.join(name)).ok())
-        .unwrap_or_default();
-    let is_node = match language.name {
-        "rust" => marker.contains("guest-sdk") && !marker.contains("\"workload\""),
-        "go" => !program::is_program(directory),
-        _ => marker.contains("glomers"),
-    };
-    is_node && !directory.join("workload.py").exists()
+    belongs_to_tool(directory)
+        || maelstrom::is_internal(directory)
+        || directory.join("latest").symlink_metadata().is_ok()
+        || name.starts_with('.')
+        || SKIPPED.contains(&&*name)
+        || directory.is_symlink()
 }
