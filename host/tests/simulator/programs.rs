@@ -107,9 +107,12 @@ fn what_is_no_program_is_called_what_it_is() {
 
 #[cfg(target_os = "linux")]
 #[test]
-fn a_program_that_is_not_whole_is_told_so() {
-    let own = fs::read("/proc/self/exe").unwrap();
-    refused(&program(&own[..30], 0o755), &["it is a damaged or truncated executable"]);
+fn an_executable_for_another_machine_is_named() {
+    let mut header = fs::read("/proc/self/exe").unwrap()[..64].to_vec();
+    header[18..20].fill(0xff);
+    let run = program(&header, 0o755);
+    assert!(run.status() == 255 && run.stderr().contains("not an executable for this system"), "{}", run.stderr());
+    assert!(!self::run(Path::new("/bin/false")).stderr().contains("not an executable"));
 }
 
 #[test]

@@ -5,7 +5,6 @@
 mod cluster;
 mod descent;
 mod files;
-mod format;
 mod guard;
 mod nats;
 mod pipes;

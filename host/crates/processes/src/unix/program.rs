@@ -11,9 +11,7 @@ use std::path::{Path, PathBuf};
 
 use rustix::fs::{Access, access};
 
-use super::format;
-
-/// The number of bytes that are read to identify a file's format.
+/// The number of bytes that are read to find a file's `#!` line.
 const HEAD: u64 = 4096;
 
 /// The maximum nesting of interpreters that are scripts themselves (`execve(2)`).
@@ -72,10 +70,7 @@ enum Reason {
     NotInPath(String),
     /// The `#!` line passes these words to `env` as a single argument.
     OneWord(String),
-    /// The executable's dynamic loader does not exist.
-    NoLoader(PathBuf),
-    /// The file has a format that this system cannot execute.
-    Foreign(format::Foreign),
+    WebAssembly,
 }
 
 impl Program {
@@ -91,7 +86,7 @@ impl Program {
         check(&self.file, 0)
     }
 
-    /// Returns a warning about a CRLF or missing `#!` line, which may explain why a script failed.
+    /// Returns a warning about the file's format, which may explain why a node failed.
     pub(super) fn note(&self) -> Option<String> {
         let head = head(&self.file)?;
         let file = self.file.display();
@@ -100,7 +95,7 @@ impl Program {
                 Some(format!("the first line of {file} has a Windows line ending (CRLF)"))
             }
             Some(_) => None,
-            None if format::is_native(&head) => None,
+            None if head.contains(&0) => is_foreign(&head).then(|| format!("{file} is not an executable for this system; rebuild it")),
             None => Some(format!("{file} does not start with #!, so it was run by /bin/sh")),
         }
     }
@@ -111,8 +106,8 @@ impl Program {
             Err(reason) => reason.to_string(),
             Ok(()) => {
                 let is_for_files = error.raw_os_error() == Some(rustix::io::Errno::MFILE.raw_os_error());
-                let remedy = if is_for_files { "; raise the limit with `ulimit -n`" } else { "" };
-                format!("cannot run {}: {error}{remedy}", self.file.display())
+                let remedy = if is_for_files { "raise the limit with `ulimit -n`" } else { "check that it was built for this system" };
+                format!("cannot run {}: {error}; {remedy}", self.file.display())
             }
         }
     }
@@ -128,7 +123,8 @@ fn check(file: &Path, depth: usize) -> Result<(), CannotRun> {
         return cannot(Reason::NotRegularFile);
     }
     if metadata.permissions().mode() & 0o111 == 0 {
-        return cannot(Reason::NotExecutable);
+        let is_wasm = file.extension().is_some_and(|it| it == "wasm");
+        return cannot(if is_wasm { Reason::WebAssembly } else { Reason::NotExecutable });
     }
     if access(file, Access::EXEC_OK).is_err() {
         return cannot(Reason::Forbidden);
@@ -146,12 +142,15 @@ fn check(file: &Path, depth: usize) -> Result<(), CannotRun> {
             Err(why) => cannot(why),
             Ok(()) => Ok(()),
         },
-        None => match format::check(&head, file) {
-            Err(format::Refused::Foreign(foreign)) => cannot(Reason::Foreign(foreign)),
-            Err(format::Refused::NoLoader(loader)) => cannot(Reason::NoLoader(loader)),
-            Ok(()) => Ok(()),
-        },
+        None if head.starts_with(b"\0asm") => cannot(Reason::WebAssembly),
+        None => Ok(()),
     }
+}
+
+/// Whether a binary file lacks the magic number or the machine of this executable's ELF header (elf(5)).
+fn is_foreign(start: &[u8]) -> bool {
+    let differs = |own: Vec<u8>| [0..4, 18..20].into_iter().any(|field| own.get(field.clone()) != start.get(field));
+    head(Path::new("/proc/self/exe")).is_some_and(differs)
 }
 
 fn head(file: &Path) -> Option<Vec<u8>> {
@@ -245,7 +244,7 @@ impl fmt::Display for CannotRun {
             }
             Reason::NotRegularFile => write!(f, "it is not a regular file; pass an executable"),
             Reason::Empty => write!(f, "the file is empty; build or copy it again"),
-            Reason::NotExecutable if self.file.extension().is_some_and(|end| end == "wasm") => {
+            Reason::WebAssembly => {
                 write!(f, "it is WebAssembly; pass a WASI command to --program, or a plugin to --plugin")
             }
             Reason::NotExecutable => write!(f, "it is not executable; run: chmod +x {file}"),
@@ -291,15 +290,6 @@ impl fmt::Display for CannotRun {
                      #!/usr/bin/env -S {words}"
                 )
             }
-            Reason::NoLoader(loader) => {
-                write!(
-                    f,
-                    "its dynamic loader, {}, does not exist; rebuild it for this system, or link it \
-                     statically",
-                    loader.display()
-                )
-            }
-            Reason::Foreign(foreign) => write!(f, "{foreign}"),
         }
     }
 }
