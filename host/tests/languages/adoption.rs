@@ -115,8 +115,7 @@ fn each_edit_is_listed_until_it_is_made() {
     let steps = [
         ("main.go:3:", "`maelstrom \"glomers\"`"),
         ("main.go:13:", "Migrate"),
-        ("main.go:17:", "OnStart"),
-        ("main.go:12:", "OnStart"),
+        ("main.go:13:", "OnStart"),
     ];
     assert_steps(&host_ok(root, &["new", "."]), &steps);
     assert!(refusal(root, &["build"]).contains("make the edits"));

@@ -21,7 +21,6 @@ use serde_json::value::RawValue;
 use super::marks::{self, Mark};
 use super::packing::{LEVEL, Packed, Packing, Texts};
 use super::recording::{About, Recording};
-use super::sockets::answers::Answers;
 use super::sockets::columns::SegmentColumns;
 use super::sockets::connections::{Connection, Connections};
 use super::{logs, payload, story, turns};
@@ -203,7 +202,6 @@ fn add_operations(recording: &Recording, functions: &mut Names, notes: &mut Vec<
         std::array::from_fn(|_| Packing::default());
     let (mut texts, mut names) = (Texts::within(MAX_VALUES), Texts::within(MAX_NOTATION));
     let (mut now_ns, mut last) = (0, 0);
-    let (answers, mut server) = (Answers::of(recording), Packing::default());
     for request in history.requests() {
         let (Process::Client(number), Some(op)) = (request.process, history.op(request.index)) else {
             continue;
@@ -213,7 +211,6 @@ fn add_operations(recording: &Recording, functions: &mut Names, notes: &mut Vec<
         gap.push(op.time_ns.saturating_sub(now_ns));
         (last, now_ns) = (op.index, now_ns.max(op.time_ns));
         process.push(number);
-        server.push(answers.server(op.index).map_or(0, |name| u64::from(name) + 1));
         function.push(functions.number(&op.f).into());
         outcome.push(outcome_of(completion.as_ref().map(|op| op.kind)) | if op.is_final { 4 } else { 0 });
         names.push(&notation::operation(&op, completion.as_deref()));
@@ -244,7 +241,6 @@ fn add_operations(recording: &Recording, functions: &mut Names, notes: &mut Vec<
         ("op-index", index.end()),
         ("op-gap", gap.end()),
         ("op-process", process.end()),
-        ("op-server", server.end()),
         ("op-function", function.end()),
         ("op-outcome", outcome.end()),
         ("op-steps", steps.end()),

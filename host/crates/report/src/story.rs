@@ -19,7 +19,6 @@ use serde::Serialize;
 
 use super::recording::Recording;
 use super::sockets::Addressed;
-use super::sockets::answers::Answers;
 use super::{marks, payload};
 use crate::participants::is_client;
 
@@ -277,10 +276,9 @@ fn main_events(recording: &Recording) -> Vec<Event> {
     let faults = faults.chain(outcomes.iter().map(|mark| {
         Event::new(since_load(mark.time_ns), &format!("{}: {}", recording.about.nodes[mark.node], mark.label))
     }));
-    let answers = Answers::of(recording);
     let operation = |op: &Op| Event {
         op: Some(op.index),
-        ..Event::new(op.time_ns, &describe_operation(recording, &answers, op))
+        ..Event::new(op.time_ns, &describe_operation(recording, op))
     };
     let mut events: Vec<Event> =
         faults.chain(without_retries(recording).into_iter().map(operation)).collect();
@@ -358,7 +356,7 @@ fn without_retries(recording: &Recording) -> Vec<&Op> {
 }
 
 /// Describes an operation: its node, request, result and completion time.
-fn describe_operation(recording: &Recording, answers: &Answers, op: &Op) -> String {
+fn describe_operation(recording: &Recording, op: &Op) -> String {
     let Process::Client(process) = op.process else { return String::new() };
     if op.f == "crash" {
         return format!("process {process} crashes, and a new client replaces it");
@@ -371,9 +369,7 @@ fn describe_operation(recording: &Recording, answers: &Answers, op: &Op) -> Stri
     let until = until.map(|until| format!(", until {until}")).unwrap_or_default();
     // Show the index of the operation's completion, because checkers cite operations by that index.
     let index = end.unwrap_or(op).index;
-    let server = answers.server(op.index).map(|server| &recording.messages.names()[server as usize]);
-    let server = server.map(|server| format!(", answered by {server}")).unwrap_or_default();
-    format!("{node}: {} (operation {index}, process {process}{until}{server})", notation::operation(op, end))
+    format!("{node}: {} (operation {index}, process {process}{until})", notation::operation(op, end))
 }
 
 /// Describes an injected fault and the nodes that it affects. Returns `None` for a fault that gets no

@@ -130,7 +130,7 @@ fn the_time_limit_ends_the_runs_before_a_hunt_without_a_verdict() {
 
 #[test]
 #[ignore = "suite: go-servers browser"]
-fn an_operation_names_its_server_and_the_logs_open_at_the_violation() {
+fn an_operation_names_its_node_and_the_logs_open_at_the_violation() {
     with_language("go", |_| {
         let session = Session::new();
         let scenario = r#"{"test":"-w unique-ids --node-count 2 --time-limit 2 --env MISTAKE=repeats","schedule":[
@@ -138,14 +138,10 @@ fn an_operation_names_its_server_and_the_logs_open_at_the_violation() {
         session.write("scenario.json", scenario);
         session.expect(1, "test --schedule scenario.json --program {}", &table());
         let page = fs::canonicalize(session.path().join("store/latest/report.html")).unwrap();
-        let text = session.expect(0, "shrink store/latest --budget 1h", session.path());
-        let redirected = text.lines().find(|line| line.contains("n1: generate"));
-        assert!(redirected.is_some_and(|line| line.ends_with("answered by n0)")), "{text}");
-
         let mut browser = Browser::open(&page);
         assert_contains(&browser.text("#pane-logs .scroll"), &["0.500 s"]);
         browser.eval("select({ kind: 'op', id: 1 })");
-        assert_contains(&browser.text("#detail").replace('\n', ""), &["noden1", "answered byn0"]);
+        assert_contains(&browser.text("#detail").replace('\n', ""), &["noden1"]);
         assert!(browser.complaints.is_empty(), "{:?}", browser.complaints);
     });
 }

@@ -1,4 +1,4 @@
-//! Parses and executes the debugger's commands, which [`HELP`] lists. The terminal and the browser page use
+//! Parses and executes the debugger's commands, which `help` lists. The terminal and the browser page use
 //! the same commands.
 
 use std::path::Path;
@@ -10,7 +10,7 @@ use glomers_simulator::journal::MessageId;
 use glomers_simulator::random::Seed;
 
 use super::faults::{self, DEFAULT_DURATION_MS, FaultCommand, fault_of_command, milliseconds};
-pub use super::help::HELP;
+use super::help::help;
 use super::stop::{Field, Stop, next, previous};
 use super::what_if::{WhatIf, fault_to_skip};
 use super::{Session, comparison, telling, why};
@@ -105,10 +105,10 @@ impl Session {
                 vec![format!("replay: {HOST} test --schedule {}", quoted_path(rest))].into()
             }
             ("help" | "h" | "?", _) => {
-                with_command_name(HELP).lines().map(str::to_owned).collect::<Vec<_>>().into()
+                with_command_name(&help()).lines().map(str::to_owned).collect::<Vec<_>>().into()
             }
             ("quit" | "q" | "exit", _) => Reply { is_over: true, ..Reply::default() },
-            _ => return Err(misuse(verb, HELP)),
+            _ => return Err(misuse(verb, &help())),
         })
     }
 

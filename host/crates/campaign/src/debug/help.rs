@@ -1,5 +1,4 @@
-//! The debugger's help text. Its parts are concatenated at compile time, because [`HELP`] is a constant in
-//! the public API.
+//! The debugger's help text.
 
 use glomers_simulator::nemesis::TABLE;
 
@@ -43,46 +42,9 @@ Branches
   quit                  leave the debugger";
 
 /// The list of all commands.
-pub const HELP: &str = match str::from_utf8(&BYTES) {
-    Ok(text) => text,
-    Err(_) => panic!("the parts are UTF-8"),
-};
-
-const LENGTH: usize = write(&mut []);
-
-const BYTES: [u8; LENGTH] = {
-    let mut bytes = [0; LENGTH];
-    write(&mut bytes);
-    bytes
-};
-
-/// Writes the help text, including the commands from the fault table, into `out`. Skips any part that does
-/// not fit, and returns the length of the whole text.
-const fn write(out: &mut [u8]) -> usize {
-    let mut end = append(out, 0, BEFORE_FAULTS);
-    let mut position = 0;
-    while position < TABLE.len() {
-        let mut row = 0;
-        while row < TABLE.len() {
-            if let Some(command) = &TABLE[row].command
-                && command.position == position
-            {
-                end = append(out, end, "  ");
-                end = append(out, end, command.help);
-                end = append(out, end, "\n");
-            }
-            row += 1;
-        }
-        position += 1;
-    }
-    append(out, end, AFTER_FAULTS)
-}
-
-/// Copies `text` into `out` at offset `start` if it fits. Returns the offset after the text in either case.
-const fn append(out: &mut [u8], start: usize, text: &str) -> usize {
-    let end = start + text.len();
-    if end <= out.len() {
-        out.split_at_mut(end).0.split_at_mut(start).1.copy_from_slice(text.as_bytes());
-    }
-    end
+pub(super) fn help() -> String {
+    let mut faults: Vec<_> = TABLE.iter().filter_map(|row| row.command.as_ref()).collect();
+    faults.sort_by_key(|command| command.position);
+    let faults: String = faults.iter().map(|command| format!("  {}\n", command.help)).collect();
+    [BEFORE_FAULTS, &faults, AFTER_FAULTS].concat()
 }

@@ -15,7 +15,6 @@ mod help;
 pub mod server;
 mod states;
 mod stop;
-// Hidden modules are shared with the CLI, and are not a stable API.
 pub mod telling;
 pub mod terminal;
 pub mod track;

@@ -116,7 +116,7 @@ pub type Concluder = Arc<dyn Fn(Result<Conclusion>, bool) + Send + Sync>;
 ///
 /// The returned version is named after the copy's path. That path contains the file's hash, so identical
 /// builds have the same name.
-pub fn keep_build(component: &Path, nodes: usize, scratch: &Path) -> Result<Version> {
+pub fn keep_build(component: &Path, scratch: &Path) -> Result<Version> {
     let wasm = load::read(component)?;
     let plugin = load::live_plugin(component, &wasm)?;
     let directory = scratch.join(builds::DIRECTORY).join(&blake3::hash(&wasm).to_hex()[..16]);

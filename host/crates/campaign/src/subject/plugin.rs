@@ -58,10 +58,9 @@ impl Source for PluginSource {
         test: &mut Test,
         loader: &dyn Loader,
     ) -> Result<Arc<dyn Subject>> {
-        let nodes = test.options.nodes.len();
-        let load_other = |name: &str| Ok(load_plugin(name, nodes, loader)?.0);
+        let load_other = |name: &str| Ok(load_plugin(name, loader)?.0);
         spec.load_versions(test, load_other)?;
-        let (plugin, name) = load_plugin(&self.0, nodes, loader)?;
+        let (plugin, name) = load_plugin(&self.0, loader)?;
         let successor = spec.successor().map(load_other).transpose()?;
         let fakes = spec.service.iter().map(|(_, name)| load_other(name)).collect::<Result<_>>()?;
         let setup = Setup { log_level: request.log_level, ..spec.setup() };
@@ -91,7 +90,7 @@ pub fn is_bare_name(plugin: &str) -> bool {
     !plugin.contains(std::path::is_separator) && Path::new(plugin).extension().is_none()
 }
 
-fn load_plugin(name: &str, nodes: usize, loader: &dyn Loader) -> Result<(Plugin, PluginName)> {
+fn load_plugin(name: &str, loader: &dyn Loader) -> Result<(Plugin, PluginName)> {
     let path = loader.find_plugin(name)?;
     let wasm = load::read(&path)?;
     let (hash, plugin) = (blake3::hash(&wasm).to_string(), loader.compile_plugin(&path, &wasm)?);

@@ -186,7 +186,6 @@ function readOps(run, columns) {
   const read = (name, into = Uint32Array) => column(columns[name], count, into);
   const index = read('op-index'), invoked = read('op-gap', Float64Array), outcome = read('op-outcome', Uint8Array);
   const steps = read('op-steps'), completed = read('op-lasted', Float64Array), done = new Int32Array(count).fill(-1);
-  const servers = read('op-server');
   const isFinal = new Uint8Array(count), rowOf = new Map();
   for (let o = 0, now = 0, at = 0; o < count; o++) {
     index[o] = at += index[o];
@@ -204,7 +203,6 @@ function readOps(run, columns) {
     argument(o) { return this.texts.get(3 * o); },
     result(o) { return this.texts.get(3 * o + 1); },
     error(o) { return this.texts.get(3 * o + 2); },
-    server(o) { return run.names[servers[o] - 1] ?? null; },
     latency(o) { return completed[o] - invoked[o]; },
   };
 }

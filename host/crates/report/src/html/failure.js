@@ -31,11 +31,11 @@ function failedOp({ row, parts, evidence }) {
 
 /** The event in which a node replied to an operation, or else received it, or else its last event by then. @param {number} op @returns {number} */
 function turnOfOp(op) {
-  const { ops, turns, messages } = run, end = endOfOp(op), node = ops.server(op) ?? nodeOfOp(op);
+  const { ops, turns, messages } = run, end = endOfOp(op), node = nodeOfOp(op);
   if (isAfterRecordedTurns(end)) return -1;
   const m = ops.messages[op]?.findLast((/** @type {number} */ m) => messages.sent[m] <= end + INSTANT);
   // A server's requests and replies in the journal are those of its client program.
-  const turn = m === undefined || ops.server(op) !== null ? -1 : Math.max(turnOfSender(run, m), turns.handled[m]);
+  const turn = m === undefined || run.connections.length ? -1 : Math.max(turnOfSender(run, m), turns.handled[m]);
   return turn >= 0 ? turn : turnOfPart({ role: node, time: end }) ?? -1;
 }
 

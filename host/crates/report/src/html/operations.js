@@ -151,12 +151,11 @@ function opUnder(px, py, area) {
   return best === null ? null : { kind: 'op', id: best };
 }
 
-const answeredBy = o => run.ops.server(o) === null ? '' : `, answered by ${run.ops.server(o)}`;
 
 function tellOp({ id: o }) {
   const { ops } = run, error = ops.error(o);
   const took = ops.outcome[o] === OPEN ? 'never completed' : `${outcomeName[ops.outcome[o]]} after ${duration(ops.latency(o))}`;
-  return [`process ${ops.process[o]}: ${shortOp(o, 90)}`, `invoked at ${seconds(ops.invoked[o])}, ${took}${answeredBy(o)}`, error ? `error: ${error}` : ops.result(o)];
+  return [`process ${ops.process[o]}: ${shortOp(o, 90)}`, `invoked at ${seconds(ops.invoked[o])}, ${took}`, error ? `error: ${error}` : ops.result(o)];
 }
 
 function stepOp(by) {

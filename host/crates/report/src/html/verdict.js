@@ -115,7 +115,7 @@ function aboutOp(o) {
   return [`process ${ops.process[o]}: ${shortOp(o, 60)}`, facts([
     ['invoked', `${seconds(ops.invoked[o])}, operation ${ops.index[o]}`],
     ['completed', ops.outcome[o] === OPEN ? 'never' : `${seconds(ops.completed[o])}, operation ${ops.done[o]}`], ['outcome', outcomeName[ops.outcome[o]]],
-    ['latency', ops.outcome[o] === OPEN ? null : duration(ops.latency(o))], ['node', nodeOfOp(o)], ['answered by', ops.server(o)], ['error', ops.error(o)],
+    ['latency', ops.outcome[o] === OPEN ? null : duration(ops.latency(o))], ['node', nodeOfOp(o)], ['error', ops.error(o)],
     ['messages', own.length ? link(counted(own.length, 'message'), () => select({ kind: 'message', id: own[0] })) : null],
   ]), make('pre', {}, laidOut(ops.argument(o))), ops.outcome[o] === OK ? make('pre', {}, laidOut(ops.result(o))) : null];
 }

@@ -1,8 +1,6 @@
 //! Makes the traffic of simulated sockets readable. This file describes single segments, `connections` groups
-//! segments by connection, `answers` infers which server answered an operation, and `columns` encodes
-//! segments for the HTML report.
+//! segments by connection, and `columns` encodes segments for the HTML report.
 
-pub(super) mod answers;
 pub(super) mod columns;
 pub(super) mod connections;
 #[cfg(test)]

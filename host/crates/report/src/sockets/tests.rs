@@ -2,7 +2,6 @@ use glomers_checker::history::Recorded;
 use glomers_simulator::log::Log;
 use glomers_simulator::nemesis::Span;
 
-use super::answers::replies;
 use super::connections::Connections;
 use super::*;
 use crate::recording::Recording;
@@ -154,46 +153,6 @@ fn a_trace_shows_sentences() {
     trace::write(&recording, &trace::Shown::default(), &mut out).unwrap();
     let text = String::from_utf8(out).unwrap();
     assert!(text.contains(r#"(partition) n0 → n1:7000 "SET a""#) && !text.contains("ports"), "{text}");
-}
-
-/// Simulates `steps`, and returns the server to which the function `replies` attributes each reply. A step is
-/// a time in milliseconds and an event at n0's client program: `c1` or `c2` (a request arrives), `n0` or `n1`
-/// (data arrives from that server), `probe` (an empty segment arrives), or `to c1` (the program replies to
-/// c1).
-fn attributed_servers(steps: &[(u64, &str)]) -> Vec<Option<String>> {
-    let (mut journal, mut sent) = (Journal::default(), Vec::new());
-    let data =
-        Segment { kind: Kind::Data, from: 7000, to: 41_000, connection: 1, offset: 0, bytes: b"OK".into() };
-    for &(time_ms, step) in steps {
-        let message = match step.strip_prefix("to ") {
-            Some(client) => journal.send(time_ms * MS, "n0", client, "{}"),
-            None if step == "probe" => journal.send(
-                time_ms * MS,
-                "n0",
-                "client-n0",
-                &Segment { bytes: Vec::new(), ..data.clone() }.to_body(),
-            ),
-            None if step.starts_with('c') => journal.send(time_ms * MS, step, "n0", "{}"),
-            None => journal.send(time_ms * MS, step, "client-n0", &data.to_body()),
-        };
-        journal.recv(time_ms * MS, message);
-        sent.extend(step.starts_with("to ").then_some(message));
-    }
-    let found = replies(&journal, &["n0".to_owned(), "n1".to_owned()]);
-    sent.iter().map(|reply| Some(journal.names()[found.get(reply)?.0 as usize].clone())).collect()
-}
-
-#[test]
-fn a_reply_is_attributed_to_a_server_only_if_that_is_clear() {
-    let [n0, n1] = ["n0", "n1"].map(|name| Some(name.to_owned()));
-    let redirect = [(0, "c1"), (1, "n0"), (2, "n1"), (2, "probe"), (3, "to c1")];
-    assert_eq!(attributed_servers(&redirect), vec![n1.clone()]);
-    let concurrent = [(0, "c1"), (0, "c2"), (1, "n0"), (1, "to c2"), (2, "n1"), (2, "to c1")];
-    assert_eq!(attributed_servers(&concurrent), [n0, n1]);
-    let ambiguous = [(0, "c1"), (0, "c2"), (1, "n0"), (2, "n1"), (3, "to c1"), (3, "to c2")];
-    assert_eq!(attributed_servers(&ambiguous), [None, None]);
-    let timeout = [(0, "n0"), (1, "c1"), (2, "to c1"), (3, "c1"), (4, "n0"), (1000, "to c1")];
-    assert_eq!(attributed_servers(&timeout), [None, None]);
 }
 
 #[test]
