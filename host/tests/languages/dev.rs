@@ -65,9 +65,9 @@ fn edit_a_rust_plugin() {
     assert!(first.contains("parrot: all pass, after "), "{first}");
     assert!(first.contains("-w echo --time-limit 10") && first.contains("replies within 0 ms"), "{first}");
     assert!(first.contains("scenarios/two-echoes.json"), "{first}");
-    let url = first.trim_end().rsplit(' ').next().unwrap();
-    assert!(get(url).contains("</html>"));
-    assert!(get(&format!("{url}number")).ends_with("\r\n\r\n1"));
+    let report = || fs::read_to_string(dir.join("store/dev.html")).unwrap();
+    let first_report = report();
+    assert!(first_report.contains("</html>"));
 
     let broken = work.save("Ok(", "Ook(", " --> ");
     assert!(broken.contains("parrot does not compile:\n\nerror[E0425]: cannot find function"), "{broken}");
@@ -79,7 +79,7 @@ fn edit_a_rust_plugin() {
     let words: Vec<&str> = replay.lines().next().unwrap().split(' ').collect();
     let again: Output = call(host_executable(), &dir, &words);
     assert!(String::from_utf8_lossy(&again.stdout).contains("as expected"), "{again:?}");
-    assert!(get(&format!("{url}number")).ends_with("\r\n\r\n2"));
+    assert!(report() != first_report);
 
     let mended = work.save("EchoOk { echo }", "EchoOk { echo }", "latest report: ");
     assert!(mended.contains("parrot: all pass"), "{mended}");

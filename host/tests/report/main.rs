@@ -2,7 +2,6 @@
 
 mod browser;
 mod causes;
-mod desk;
 mod files;
 mod imported;
 mod inside;

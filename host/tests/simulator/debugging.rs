@@ -17,7 +17,7 @@ fn scenario(name: &str) -> PathBuf {
 /// What comes out when these lines are said.
 fn say(run: &Path, lines: &str) -> Output {
     let mut child = Command::new(host_executable())
-        .args(["debug", "--terminal"])
+        .args(["debug"])
         .arg(run)
         .env("GLOMERS_PLUGINS", plugins())
         .stdin(Stdio::piped())
@@ -232,7 +232,7 @@ fn a_stored_run_is_debugged_as_it_was() {
 #[test]
 fn ctrl_c_stops_what_takes_long_and_leaves_the_session() {
     let mut command = Command::new(host_executable());
-    command.args(["debug", "--terminal"]).arg(scenario(LONG_SCENARIO)).env("GLOMERS_PLUGINS", plugins());
+    command.args(["debug"]).arg(scenario(LONG_SCENARIO)).env("GLOMERS_PLUGINS", plugins());
     let mut session = Process::start(&mut command);
     let slow = format!("run {}", slow_condition());
     for line in ["go @9", "kill n1", &slow] {

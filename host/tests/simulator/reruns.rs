@@ -32,7 +32,7 @@ fn json_inside_inspect_does_not_change_later_hash_orders() {
     assert!(plain.file("journal.jsonl") == inspected.file("journal.jsonl"));
     // PowerShell writes UTF-16.
     let commands: Vec<u8> = "\u{feff}run\r\nstate\r\n".encode_utf16().flat_map(u16::to_le_bytes).collect();
-    let session = host(&plain, "debug latest --terminal", &commands);
+    let session = host(&plain, "debug latest", &commands);
     assert!(session.contains("\"echoes\":") && !session.contains("warning"), "{session}");
 }
 
@@ -40,7 +40,7 @@ fn json_inside_inspect_does_not_change_later_hash_orders() {
 fn a_bug_that_inspection_hides_is_shown_without_states() {
     let run = observed("--set shy=true");
     assert!(run.status() == 1 && run.stdout().contains("side effect"), "{}", run.stdout());
-    let session = host(&run, "debug latest --terminal", b"step\nstate\nreseed 1\n");
+    let session = host(&run, "debug latest", b"step\nstate\nreseed 1\n");
     assert!(session.starts_with("echo on n0: INVALID"), "{session}");
     assert!(session.contains("without node states") && session.contains("has no node states"), "{session}");
     assert!(!session.contains("differs from the stored run"), "{session}");
@@ -65,7 +65,7 @@ fn a_hunt_keeps_a_finding_that_inspection_hides() {
 fn a_valid_verdict_that_depends_on_inspection_has_a_warning() {
     let run = observed("--set shy=true --inspect");
     assert!(run.status() == 0 && run.stdout().contains("side effect"), "{}", run.stdout());
-    let session = host(&run, "debug latest --terminal", b"");
+    let session = host(&run, "debug latest", b"");
     assert!(
         session.starts_with("echo on n0: valid") && !session.contains("differs from the stored run"),
         "{session}"
@@ -76,7 +76,7 @@ fn a_valid_verdict_that_depends_on_inspection_has_a_warning() {
 fn every_replay_says_when_it_is_not_the_stored_run() {
     let run = observed("--set shy=true");
     let commands = [
-        "debug latest --terminal",
+        "debug latest",
         "why latest",
         "shrink latest --budget 1ms",
         "test --no-report --schedule latest/schedule.json",
@@ -117,7 +117,7 @@ fn a_replay_that_differs_names_what_has_changed() {
     {
         set_release(&run, release);
         for words in
-            ["debug latest --terminal", "why latest", "shrink latest", "test --no-report --schedule latest"]
+            ["debug latest", "why latest", "shrink latest", "test --no-report --schedule latest"]
         {
             let said = host(&run, words, b"");
             assert!(said.contains(&format!("recorded by {name} with the same code")), "{words}: {said}");
@@ -191,7 +191,7 @@ fn every_reader_heads_a_run_with_its_stored_verdict() {
         let run = test(&format!("{flags} --no-report"));
         assert_eq!(run.results()["verdict"], word.to_lowercase());
         // The debugger's branches have no targets.
-        let session = (word != "missed").then(|| host(&run, "debug latest --terminal", b""));
+        let session = (word != "missed").then(|| host(&run, "debug latest", b""));
         for text in [run.stdout(), host(&run, "check latest", b"")].into_iter().chain(session) {
             assert!(text.lines().next().unwrap().ends_with(&format!(": {word}")), "{text}");
         }

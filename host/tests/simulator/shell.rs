@@ -272,7 +272,7 @@ fn a_moved_run_keeps_its_builds_for_every_tool() {
     fs::remove_file(path("A.wasm")).and(fs::remove_file(path("G.wasm"))).unwrap();
     place.run("test --schedule a.json", "", 0, &["as expected"]);
     place.run("report moved", "", 0, &["report.html"]);
-    place.run("debug moved --terminal", "run", 0, &["INVALID"]);
+    place.run("debug moved", "run", 0, &["INVALID"]);
     place.run("shrink moved --budget 1h", "", 0, &["to build 2"]);
     fs::remove_dir_all(path("moved")).unwrap();
     place.run("test --schedule store/latest/schedule.json", "", 0, &["as expected"]);

@@ -9,7 +9,6 @@ pub mod diagnosis;
 pub mod findings;
 pub mod imported;
 mod lamport;
-pub mod live;
 mod logs;
 mod marks;
 pub mod markup;
@@ -18,7 +17,6 @@ pub mod page;
 mod participants;
 
 mod plots;
-pub mod port;
 pub mod recording;
 pub mod removal;
 mod series;

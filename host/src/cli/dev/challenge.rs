@@ -80,7 +80,7 @@ impl Task for Grading {
         let shown =
             summary.shown_test().map(|(test, is_invalid)| (host_test::Arguments::from(test), is_invalid));
         let shown = shown.filter(|(test, is_invalid)| {
-            !test.is_real_time() && (*is_invalid || round.live_report.is_some())
+            !test.is_real_time() && (*is_invalid || round.has_report())
         });
         // Omit the original failure's details if a shrunk run follows, since they would repeat it with different
         // numbers.

@@ -3,7 +3,6 @@
 
 mod challenge;
 mod changes;
-mod live_report;
 mod project;
 mod round;
 mod server;
@@ -13,6 +12,7 @@ pub(super) mod watched;
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
+use std::sync::Once;
 use std::time::Instant;
 
 use anyhow::{Result, bail};
@@ -22,12 +22,15 @@ use glomers_protocol::HOST;
 
 use self::challenge::Grading;
 use self::changes::{Changes, Interrupt};
-use self::live_report::LiveReport;
 use self::round::{Explanation, PendingRecording, Rounds, SelectedRun};
 use self::test_list::TestList;
 use super::build_log::{self, BuildLog};
+use super::check::page::write_page;
 use super::terminal::{clear_screen, mark_answer, print_line, repeat_answer, with_spinner};
 use super::{plugin, program, project_test, report};
+
+/// The report of the latest round. Its path stays the same, so that a browser can reload it.
+const REPORT: &str = "store/dev.html";
 
 /// More warnings would push a failure off the screen.
 const MAX_WARNINGS: usize = 3;
@@ -72,13 +75,13 @@ pub(super) struct Arguments {
     #[arg(short, long = "workload", value_name = "NAME")]
     workloads: Vec<String>,
 
-    /// Open a report in the browser and keep it up to date
+    /// Write a report after each save, and open the first one in the browser
     ///
-    /// The report shows the first failing run, or the first run if all pass.
+    /// The report shows the first failing run, or the first run if all pass. Reload it after a save.
     #[arg(long)]
     open: bool,
 
-    /// Like --open, but only print the report's URL
+    /// Like --open, but only print the report's path
     #[arg(long)]
     serve: bool,
 
@@ -160,7 +163,6 @@ trait Task {
 fn watch(arguments: &Arguments, mut task: impl Task) -> Result<ExitCode> {
     let mut changes = Changes::new()?;
     let typed: Vec<&Path> = arguments.program.as_deref().into_iter().chain([&*arguments.path]).collect();
-    let live_report = (arguments.open || arguments.serve).then(LiveReport::open).transpose()?;
     let (mut rounds, interrupt) = (Rounds::default(), changes.interrupt.clone());
     loop {
         changes.reenter(&typed);
@@ -173,7 +175,6 @@ fn watch(arguments: &Arguments, mut task: impl Task) -> Result<ExitCode> {
             rounds: &mut rounds,
             interrupt: &interrupt,
             changes: &mut changes,
-            live_report: live_report.as_ref(),
         };
         round.run(&task)?;
         if !changes.wait() {
@@ -190,7 +191,6 @@ struct Round<'a> {
     rounds: &'a mut Rounds,
     interrupt: &'a Interrupt,
     changes: &'a mut Changes,
-    live_report: Option<&'a LiveReport>,
 }
 
 impl Round<'_> {
@@ -220,9 +220,9 @@ impl Round<'_> {
         Ok(())
     }
 
-    /// Shrinks and prints a failure, while a terminal shows `total`. Returns the run for the live report.
+    /// Shrinks and prints a failure, while a terminal shows `total`. Returns the run for the report.
     fn explain(&mut self, shown: SelectedRun, total: &str) -> Result<Option<PendingRecording>> {
-        let explain = || self.rounds.explain(shown, self.live_report.is_some(), self.interrupt);
+        let explain = || self.rounds.explain(shown, self.has_report(), self.interrupt);
         match with_spinner(&format!("shrinking a failure; {total}"), explain) {
             _ if self.interrupt.is_pending() => Ok(None),
             Ok(Explanation { failure: None, recording }) => Ok(recording),
@@ -235,19 +235,22 @@ impl Round<'_> {
         }
     }
 
+    fn has_report(&self) -> bool {
+        self.arguments.open || self.arguments.serve
+    }
+
     fn update_report(&self, recording: Option<PendingRecording>) -> Result<()> {
-        if let (Some(live_report), Some(record)) = (self.live_report, recording) {
-            let recording = with_spinner("capturing node state", record)?;
-            if self.interrupt.is_pending() {
-                return Ok(());
-            }
-            let is_first = live_report.show(&recording);
-            print_line(&format!("  latest report: {}", live_report.url()))?;
-            if is_first && self.arguments.open {
-                report::open(live_report.url());
-            }
+        static OPENED: Once = Once::new();
+        let Some(record) = recording.filter(|_| self.has_report()) else { return Ok(()) };
+        let recording = with_spinner("capturing node state", record)?;
+        if self.interrupt.is_pending() {
+            return Ok(());
         }
-        Ok(())
+        let page = write_page(&recording, REPORT.as_ref(), &Vec::new)?;
+        if self.arguments.open {
+            OPENED.call_once(|| report::open(page));
+        }
+        print_line(&format!("  latest report: {REPORT}"))
     }
 }
 

@@ -60,7 +60,7 @@ pub(super) type PendingRecording = Box<dyn FnOnce() -> Result<Recording>>;
 pub(super) struct Explanation {
     /// `None` if the run passed.
     pub failure: Option<Failure>,
-    /// The recording from which the live report is generated.
+    /// The recording from which the report is generated.
     pub recording: Option<PendingRecording>,
 }
 
@@ -173,7 +173,7 @@ impl Rounds {
     }
 
     /// Shrinks, stores and describes a failure. With `is_watched`, a passing run is also recorded, for the
-    /// live report.
+    /// report.
     pub fn explain(
         &mut self,
         shown: SelectedRun,
@@ -287,7 +287,7 @@ impl Job {
         seeds.filter_map(|seed| (!interrupt.is_pending()).then(|| run(seed))).collect()
     }
 
-    /// Records a run for the live report, with node states if it has failed.
+    /// Records a run for the report, with node states if it has failed.
     fn record(&self, test: &Test, result: &SeedResult, mut outcome: Outcome) -> Result<Recording> {
         let Plan { trial, keeping, criteria, .. } = &self.plan;
         trial.look_inside(test, &mut outcome);

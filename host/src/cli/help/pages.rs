@@ -147,8 +147,8 @@ pub(super) const PAGES: &[Page] = &[
         ("Explain the failure of the most recent run", "host why store/latest"),
     ]),
     Page::new("debug", &[
-        ("Debug the most recent run in the browser", "host debug store/latest"),
-        ("Debug a scenario in the terminal", "host debug scenario.json --terminal"),
+        ("Debug the most recent run", "host debug store/latest"),
+        ("Debug a scenario", "host debug scenario.json"),
     ]),
     Page::new("runs", &[
         ("List the runs in ./store", "host runs"),

@@ -22,7 +22,6 @@ pub(super) static BUILDING: Mutex<()> = Mutex::new(());
 
 #[derive(Clone)]
 pub(super) struct Builder {
-    pub nodes: usize,
     pub scratch: PathBuf,
 }
 
@@ -41,7 +40,7 @@ impl Builder {
                 inputs.merge(&watched::sources(&source));
             }
         }
-        let keep = |file: &Path| keep_build(file, self.nodes, &self.scratch);
+        let keep = |file: &Path| keep_build(file, &self.scratch);
         (component.and_then(|file| with_spinner("compiling the plugin", || keep(&file))), inputs)
     }
 

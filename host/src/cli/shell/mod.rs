@@ -86,7 +86,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
         scratch: scratch.path().to_owned(),
     };
     let (text, shell) = (configuration.text(), configuration.shell(true)?);
-    let builder = Builder { nodes: shell.nodes.len(), scratch: scratch.path().to_owned() };
+    let builder = Builder { scratch: scratch.path().to_owned() };
     let (first, inputs) = builder.build(&plugin);
     let first = if terminal::has_keyboard() {
         first.inspect_err(|error| terminal::note(format_args!("{error:#}"))).ok()

@@ -79,7 +79,7 @@ fn a_hunt_finds_a_lost_update_and_every_command_replays_it() {
         session.expect(1, "test --schedule bug.json --program {} -- counter", go);
         assert!(session.expect(0, "why bug.json --budget 1h", go).contains("fault"));
         session.expect(0, "shrink bug.json", go);
-        session.expect(0, "debug bug.json --terminal", go);
+        session.expect(0, "debug bug.json", go);
     });
 }
 

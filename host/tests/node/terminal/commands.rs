@@ -125,7 +125,7 @@ const EXPLAINING: &[Case] = &[
     case("shrink good/latest", 255, &["nothing to shrink"]),
     case("why bad/latest --budget 1h", 0, &["the bug needs no fault", "report: bad/"]),
     case("why good/latest", 255, &["nothing to explain"]),
-    case("debug bad/latest --terminal", 0, &["s >"]).until(CTRL_D).with_own_layout(),
+    case("debug bad/latest", 0, &["s >"]).until(CTRL_D).with_own_layout(),
     case("debug missing", 1, &["missing"]),
     case("runs bad", 0, &["bad/broadcast/", "saboteur", "INVALID", "1 run"]).with_own_layout(),
     case("runs missing", 1, &["run `host test` first"]),

@@ -1,5 +1,4 @@
-//! Parses and executes the debugger's commands, which `help` lists. The terminal and the browser page use
-//! the same commands.
+//! Parses and executes the debugger's commands, which `help` lists.
 
 use std::path::Path;
 

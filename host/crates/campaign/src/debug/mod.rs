@@ -3,8 +3,6 @@
 //! The debugger runs the test once and records every event and node state. Stepping forwards or backwards
 //! only moves through that recording. To try a change, the debugger edits the schedule and runs the test
 //! again. The new run is called a *branch*.
-//!
-//! The terminal and the browser page accept the same commands; see [`commands`].
 
 pub mod causes;
 pub mod commands;
@@ -12,7 +10,6 @@ mod comparison;
 mod divergence;
 pub(crate) mod faults;
 mod help;
-pub mod server;
 mod states;
 mod stop;
 pub mod telling;
@@ -32,7 +29,6 @@ use glomers_search::shrink::Candidate;
 use glomers_simulator::Test;
 use glomers_simulator::schedule::Names;
 
-use self::comparison::Comparison;
 use self::stop::Stop;
 use self::track::Track;
 use self::what_if::WhatIf;
@@ -53,7 +49,7 @@ pub struct Session {
     /// The current position: the number of events of the current branch that have already happened.
     place: usize,
     breakpoints: Vec<(String, Stop)>,
-    /// Reports the progress of the running command, and lets another thread cancel it.
+    /// The progress of the running command, and the flag that cancels it.
     pub work: Work,
 }
 
@@ -65,8 +61,6 @@ struct Branch {
     parent: usize,
     run: Candidate,
     track: Track,
-    /// The differences from the parent branch. `None` for the original run.
-    comparison: Option<Comparison>,
     /// Whether node states are left out, because inspecting them changes the run.
     omits_states: bool,
     /// Warnings that explain why node states are omitted, or how this run differs from the stored run.
@@ -116,7 +110,7 @@ impl Session {
         let run = Candidate::of(&test, &outcome);
         let about = self.keeping.about(&test, test.seed, self.command.clone(), &outcome.run);
         let track = Track::of(&test, about, outcome.run, &outcome.results)?;
-        Ok(Branch { change, parent: self.current, run, track, comparison: None, omits_states, warnings })
+        Ok(Branch { change, parent: self.current, run, track, omits_states, warnings })
     }
 
     fn branch(&self) -> &Branch {
@@ -132,10 +126,9 @@ impl Session {
     fn try_out(&mut self, what_if: &WhatIf, change: String) -> Result<()> {
         let track = self.track();
         let test = what_if::variant(track, &self.branch().run, track.time_ns(self.place), what_if);
-        let mut branch = self.run(&test.map_err(|error| anyhow!(error))?, change, None)?;
+        let branch = self.run(&test.map_err(|error| anyhow!(error))?, change, None)?;
         let both = track.turns().iter().zip(branch.track.turns());
         let same = both.take_while(|(one, other)| one == other).count();
-        branch.comparison = Some(comparison::compare([track, &branch.track]));
         self.place = self.place.min(same);
         self.current = self.branches.len();
         self.branches.push(branch);

@@ -1,4 +1,4 @@
-//! Lets another thread read the progress of a running debugger command, and cancel the command.
+//! Lets Ctrl-C cancel a running debugger command.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
@@ -23,11 +23,6 @@ impl Work {
         !self.is_stopped.load(Relaxed)
     }
 
-    /// The progress of the current command, from 0 to 100.
-    pub fn percent(&self) -> u64 {
-        self.percent.load(Relaxed)
-    }
-
     /// The cancellation flag. Setting it aborts the current command, and leaves the session's position
     /// unchanged.
     pub fn stop(&self) -> &Arc<AtomicBool> {
@@ -36,6 +31,6 @@ impl Work {
 
     /// The error message for a cancelled command.
     pub(super) fn told(&self) -> String {
-        format!("stopped at {}%; the position is unchanged", self.percent())
+        format!("stopped at {}%; the position is unchanged", self.percent.load(Relaxed))
     }
 }
