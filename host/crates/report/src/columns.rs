@@ -15,15 +15,14 @@ use glomers_simulator::journal::{Happening, Journal};
 use glomers_simulator::log::Level;
 use glomers_simulator::nemesis::Span;
 use glomers_simulator::results::{StoredVerdict, Verdict};
+use glomers_traffic::segment::Segment;
 use serde::Serialize;
 use serde_json::value::RawValue;
 
 use super::marks::{self, Mark};
 use super::packing::{LEVEL, Packed, Packing, Texts};
 use super::recording::{About, Recording};
-use super::sockets::columns::SegmentColumns;
-use super::sockets::connections::{Connection, Connections};
-use super::{logs, payload, story, turns};
+use super::{logs, payload, sockets, story, turns};
 
 /// The maximum total size in bytes of the message bodies in the HTML report. A body that would exceed this
 /// limit is omitted.
@@ -63,8 +62,9 @@ struct Header<'a> {
     /// One event for each report of file damage caused by an injected fault. Empty if `timeline` is not,
     /// because `timeline` covers those events.
     damage: Vec<story::Event>,
-    /// The connections of simulated sockets.
-    connections: &'a [Connection],
+    /// Whether the run has simulated sockets.
+    #[serde(rename = "hasSockets")]
+    has_sockets: bool,
     /// Notes that tell the reader which data the report omits.
     notes: Vec<String>,
     /// How many of the last events that nodes handled (messages, timers and so on) are left out of the report
@@ -78,11 +78,10 @@ struct Header<'a> {
 /// Writes the data that the HTML report embeds for a run to `out`, as base64.
 pub fn write(recording: &Recording, out: &mut impl Write) -> io::Result<()> {
     let has_sockets = recording.messages.has_segments();
-    let connections = if has_sockets { Connections::of(&recording.messages) } else { Connections::default() };
     let ((messages, types, mut notes), (operations, more_notes, functions)) = rayon::join(
         || {
             let (mut types, mut notes) = (Names::default(), Vec::new());
-            (add_messages(&recording.messages, &connections, &mut types, &mut notes), types, notes)
+            (add_messages(&recording.messages, &mut types, &mut notes), types, notes)
         },
         || {
             let (mut functions, mut notes) = (Names::default(), Vec::new());
@@ -113,7 +112,7 @@ pub fn write(recording: &Recording, out: &mut impl Write) -> io::Result<()> {
         marks: marks::of(recording),
         damage: if timeline.is_empty() { story::damage_events(recording) } else { Vec::new() },
         timeline,
-        connections: &connections.all,
+        has_sockets,
         is_scenario: is_scenario(&recording.about),
         unavailability: Anomaly::ALL.iter().copied().filter(|kind| kind.is_mere_unavailability()).collect(),
         titles: Anomaly::ALL.iter().map(|anomaly| (anomaly.name(), anomaly.title())).collect(),
@@ -149,20 +148,19 @@ fn timeline(recording: &Recording) -> Vec<story::Event> {
 
 fn add_messages(
     messages: &Journal,
-    connections: &Connections,
     types: &mut Names,
     notes: &mut Vec<String>,
 ) -> Packed {
     let [mut src, mut dest, mut kind, mut event_kind, mut gap, mut message_distance] =
         std::array::from_fn(|_| Packing::default());
     let mut bodies = Texts::within(MAX_BODIES);
-    let (mut segments, mut ids) = (SegmentColumns::new(connections), messages.messages());
     let (mut now_ns, mut sent) = (0, 0u32);
     for page in messages.pages() {
-        for ((message, body), id) in page.messages().zip(&mut ids) {
+        for (message, body) in page.messages() {
             src.push(message.src.into());
             dest.push(message.dest.into());
-            bodies.push(&segments.push(id, body).map_or_else(|| payload::readable(body), Into::into));
+            let segment = messages.has_segments().then(|| Segment::parse(body)).flatten();
+            bodies.push(&segment.map_or_else(|| payload::readable(body), |it| sockets::summary(&it).into()));
         }
         page.kinds().for_each(|of| kind.push(types.number(&of).into()));
         for moment in &page.moments {
@@ -181,7 +179,7 @@ fn add_messages(
             "The bodies of the last {omitted} of {of} messages are omitted to keep this file small. See journal.jsonl."
         ));
     }
-    let columns = vec![
+    vec![
         ("bodies", bodies.texts.end()),
         ("body-length", bodies.lengths.end()),
         ("message-src", src.end()),
@@ -190,8 +188,7 @@ fn add_messages(
         ("event-kind", event_kind.end()),
         ("event-gap", gap.end()),
         ("event-back", message_distance.end()),
-    ];
-    columns.into_iter().chain(segments.end()).collect()
+    ]
 }
 
 /// Encodes the client operations as compressed columns for the HTML report. Each row combines an operation's

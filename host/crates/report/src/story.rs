@@ -53,11 +53,10 @@ pub struct Event {
     pub text: String,
     /// If the event is a client operation, the index of its invocation in the history.
     pub op: Option<usize>,
-    /// The ID of the affected message, if the event is a message fault (such as a loss or a delay) or
-    /// concerns a socket connection.
+    /// The ID of the affected message, if the event is a message fault, such as a loss or a delay.
     pub message: Option<MessageId>,
-    /// Whether the event is only background information: a timer, a call's timeout, a line from a server's
-    /// log, or an incident on a socket connection. The timeline indents such events.
+    /// Whether the event is only background information: a timer, a call's timeout, or a line from a server's
+    /// log. The timeline indents such events.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_context: bool,
 }
@@ -207,14 +206,14 @@ fn without_long_numbers(text: &str) -> String {
 
 /// Returns a run's operations and faults in chronological order. If there are too many, a single entry such
 /// as "(12 earlier events …)" replaces the earliest ones. If the run used simulated sockets, the list also
-/// includes connection events, such as resets, and selected lines from the servers' logs. Otherwise it
+/// includes selected lines from the servers' logs. Otherwise it
 /// includes the timers and timeouts that matter.
 pub fn events(recording: &Recording) -> Vec<Event> {
     with_context(recording, main_events(recording))
 }
 
 /// Drops the earliest events of a timeline that exceeds `MAX_TIMELINE`. Then adds the context for the
-/// remaining time span: connection events and server log lines if the run used simulated sockets, and
+/// remaining time span: server log lines if the run used simulated sockets, and
 /// otherwise timers and timeouts.
 fn with_context(recording: &Recording, mut events: Vec<Event>) -> Vec<Event> {
     let omitted = if events.len() > MAX_TIMELINE { events.len() - MAX_TIMELINE + 1 } else { 0 };
@@ -225,7 +224,6 @@ fn with_context(recording: &Recording, mut events: Vec<Event>) -> Vec<Event> {
     let last_ns = recording.history.outlines().last().map_or(recording.about.load_ns(), |op| op.time_ns);
     let period_ns = from_ns..=last_ns.max(events.last().map_or(0, |event| event.time_ns));
     if recording.messages.has_segments() {
-        events.extend(segments::incidents(recording, &period_ns));
         events.extend(server_log::lines(recording, &period_ns));
     } else {
         for timer in timers::lines(recording, &events, &period_ns) {

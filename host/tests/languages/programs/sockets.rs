@@ -81,16 +81,14 @@ fn rounds_that_hold_and_repeat_segments_replay_byte_for_byte() {
 
 #[test]
 #[ignore = "suite: go-servers browser"]
-fn the_report_lists_connections_and_hides_their_segments() {
+fn the_report_hides_segments_and_shows_the_text_of_a_selected_one() {
     with_language("go", |_| {
         let session = Session::new();
         let test = "test --time-limit 10 --rate 30 --values 2 --nemesis partition,reset --nemesis-interval 1";
         on_register(&session, 0, test, "-transport http");
         let mut browser = Browser::open(&session.path().join("store/latest/report.html"));
-        let summary = browser.text("#pane-connections");
-        assert!(summary.contains(" stalled,") && summary.contains(" reset"), "{summary}");
         assert!(browser.text("#pane-messages").contains("segments hidden"));
-        browser.eval("select({ kind: 'connection', id: 0 })");
+        browser.eval("select({ kind: 'message', id: run.messages.type.indexOf(run.types.indexOf('tcp/data')) })");
         assert!(browser.text("#detail").contains("HTTP/1.1"), "{}", browser.text("#detail"));
         assert_eq!(browser.complaints, [""; 0]);
     });

@@ -42,7 +42,7 @@ function restoreView(text) {
 /** @param {string | null} kind @param {number} id @param {number} turn @param {number} part @param {string | null} why */
 function restoreSelection(kind, id, turn, part, why) {
   const { messages, ops, logs, turns } = run;
-  const counts = { message: messages.count, op: ops.count, log: logs.count, turn: turns.count, connection: run.connections.length, finding: findings.length, fault: run.faults.length, mark: run.marks.length };
+  const counts = { message: messages.count, op: ops.count, log: logs.count, turn: turns.count, finding: findings.length, fault: run.faults.length, mark: run.marks.length };
   const exists = (/** @type {number} */ index, /** @type {number} */ count) => Number.isInteger(index) && index >= 0 && index < count;
   if (!exists(id, counts[kind])) return;
   if (kind === 'mark' || kind === 'fault') return showIncident({ kind, id });

@@ -99,7 +99,7 @@ async function readRun(text) {
   run.begin = -load;
   run.end = run.about['ended-ns'] / 1e6 - load;
   run.messages = readMessages(run, columns);
-  readSegments(run, columns);
+  readSegments(run);
   run.events = readEvents(run, columns, load);
   run.ops = readOps(run, columns);
   run.logs = readLogs(run, columns, load);

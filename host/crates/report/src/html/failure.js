@@ -35,7 +35,7 @@ function turnOfOp(op) {
   if (isAfterRecordedTurns(end)) return -1;
   const m = ops.messages[op]?.findLast((/** @type {number} */ m) => messages.sent[m] <= end + INSTANT);
   // A server's requests and replies in the journal are those of its client program.
-  const turn = m === undefined || run.connections.length ? -1 : Math.max(turnOfSender(run, m), turns.handled[m]);
+  const turn = m === undefined || run.hasSockets ? -1 : Math.max(turnOfSender(run, m), turns.handled[m]);
   return turn >= 0 ? turn : turnOfPart({ role: node, time: end }) ?? -1;
 }
 

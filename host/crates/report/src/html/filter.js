@@ -60,7 +60,7 @@ function makeFilters() {
   node.append(...options(names));
   type.append(...options(run.types.map((name, n) => [name || '(none)', n]).sort()));
   idle.parentElement.hidden = !run.messages.idle.includes(1);
-  if (run.connections.length) {
+  if (run.hasSockets) {
     idle.nextSibling.textContent = ' segments';
     idle.parentElement.title = 'Show the segments of sockets in the Messages and Events panes';
   }

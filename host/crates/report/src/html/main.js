@@ -62,11 +62,10 @@ function listen() {
   });
 }
 
-// With sockets, the operations come first, then the connections and the servers' logs.
+// With sockets, the operations come first, then the servers' logs.
 function addSocketPanes() {
-  const { section } = makeConnections();
   if (run.logs.count) makeLogMarks();
-  $('#pane-messages').before($('#pane-operations'), section, ...run.logs.count ? [$('#pane-logs')] : []);
+  $('#pane-messages').before($('#pane-operations'), ...run.logs.count ? [$('#pane-logs')] : []);
 }
 
 async function begin() {
@@ -75,7 +74,7 @@ async function begin() {
   $('#data').remove();
   run.messages.idle = findIdleMessages();
   markSegmentsIdle();
-  filter.idle = run.connections.length ? run.messages.segmentCount <= MOST_SHOWN_SEGMENTS : !run.isScenario;
+  filter.idle = run.hasSockets ? run.messages.segmentCount <= MOST_SHOWN_SEGMENTS : !run.isScenario;
   readLaneMarks();
   setAxis(run.isScenario);
   readFindings();
@@ -95,7 +94,7 @@ async function begin() {
   makeOperations();
   if (run.hasTimes) makeCharts();
   if (!run.imported || run.logs.count) makeLogs();
-  if (run.connections.length) addSocketPanes();
+  if (run.hasSockets) addSocketPanes();
   makeStable();
   makeFlow();
   makeFilters();

@@ -113,7 +113,7 @@ function paintMessages(context, area) {
   else if (kept.length <= MOST_LABELS && hasRoom(kept, area)) for (const m of kept) labelMessage(m, labelOf(m), area, related?.of[m] === 3);
   context.restore();
   paintRowLabels(context, area);
-  const counts = [[lost, 'lost'], [selected, 'selected'], [idle, run.connections.length ? 'segments hidden' : 'idle hidden'], [omitted, 'filtered out']].filter(([count]) => count);
+  const counts = [[lost, 'lost'], [selected, 'selected'], [idle, run.hasSockets ? 'segments hidden' : 'idle hidden'], [omitted, 'filtered out']].filter(([count]) => count);
   return [`${counted(total, 'message')} in view`, ...counts.map(([count, what]) => `${count.toLocaleString('en')} ${what}`)].join(', ');
 }
 

@@ -45,7 +45,6 @@ function searchable(text, pattern) {
     [messages.count, id => matchesFilters(id) && [{ kind: 'message', id }, messages.sent[id], textsOfMessage(id)]],
     [logs.count, id => nodePasses(logs.node[id]) && [{ kind: 'log', id }, logs.time[id], [`${seconds(logs.time[id])} ${about.nodes[logs.node[id]]} ${logs.texts.get(id)}`]]],
     [turns.count, id => nodePasses(turns.node[id]) && isTurnShown(id) && [{ kind: 'turn', id, turn: id }, turns.time[id], textsOfTurn(id)]],
-    [run.connections.length, id => run.connections[id].ends.some(([name]) => concernsNode(name)) && [{ kind: 'connection', id }, spanOfConnection(run.connections[id])[0], tellConnection({ id })]],
   ];
 }
 

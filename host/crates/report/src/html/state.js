@@ -69,7 +69,6 @@ function momentOf({ kind, id, turn }) {
   if (kind === 'message') return turnAt(turns, messages.sent[id]);
   if (kind === 'mark') return turnAt(turns, run.marks[id].position);
   if (kind === 'fault') return turnAt(turns, run.bands[id].from);
-  if (kind === 'connection') return moment;
   if (kind === 'op') return turnAt(turns, endOfOp(id));
   if (kind === 'log') return turnAt(turns, logs.time[id]);
   return findings[id].time === null ? moment : turnAt(turns, findings[id].time);

@@ -36,7 +36,6 @@ function showFigures() {
     tile('operations', (stats.count - staged).toLocaleString('en'), others.join(', ') || (stats.count ? 'all ok' : '')),
     tile('availability', availability ? `${+(availability['ok-fraction'] * 100).toFixed(2)}%` : '–'),
   ];
-  if (run.connections.length && !isFiltered()) tiles.push(tile('connections', run.connections.length.toLocaleString('en'), counted(run.messages.segmentCount, 'segment')));
   if (net) tiles.push(
     tile('messages', net.all['msg-count'].toLocaleString('en'), `${net.servers['msg-count'].toLocaleString('en')} between nodes`),
     tile('messages per op', net.servers['msgs-per-op']?.toFixed(2) ?? '–', 'between nodes'));
@@ -91,7 +90,7 @@ function facts(pairs) {
 const link = (text, then) => make('button', { type: 'button', onclick: then }, text);
 
 function showDetail() {
-  const detail = $('#detail'), about = { message: aboutMessage, op: aboutOp, log: aboutLog, connection: aboutConnection, fault: aboutFault, mark: aboutMark };
+  const detail = $('#detail'), about = { message: aboutMessage, op: aboutOp, log: aboutLog, fault: aboutFault, mark: aboutMark };
   const content = selection && (about[selection.kind]?.(selection.id) ?? (selection.turn !== undefined && aboutTurn(selection)));
   detail.hidden = !content;
   if (!content) return;

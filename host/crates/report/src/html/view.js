@@ -4,7 +4,7 @@
 let run;
 const view = { from: 0, to: 1, least: 0, most: 1 };
 const LEFT = 104, RIGHT = 18;   // a scroll bar has room on the right
-let selection = null;           // { kind: 'message' | 'op' | 'log' | 'connection' | 'turn' | 'finding' | 'fault' | 'mark', id }, with the `turn` of a node if one is in hand
+let selection = null;           // { kind: 'message' | 'op' | 'log' | 'turn' | 'finding' | 'fault' | 'mark', id }, with the `turn` of a node if one is in hand
 let related = null;             // what belongs to the selection: see relate()
 let marks = [];                 // numbered moments of the finding in hand
 const panes = [];

@@ -1,8 +1,5 @@
-//! Makes the traffic of simulated sockets readable. This file describes single segments, `connections` groups
-//! segments by connection, and `columns` encodes segments for the HTML report.
+//! Makes the segments of simulated sockets readable.
 
-pub(super) mod columns;
-pub(super) mod connections;
 #[cfg(test)]
 mod tests;
 
@@ -15,6 +12,9 @@ const MAX_LINE: usize = 100;
 
 /// The maximum number of payload characters quoted in a diagram label.
 const MAX_LABEL: usize = 32;
+
+/// The maximum number of bytes of a payload in the HTML report.
+const MAX_REPORTED: usize = 512;
 
 /// The first line of a binary payload is shown as text only if it has at least this many bytes. Binary data
 /// often has a few printable bytes before a line feed by chance.
@@ -95,9 +95,17 @@ impl<'j> Addressed<'j> {
     }
 }
 
+/// What the HTML report shows as a segment's body: its ports and size on one line, and then the start of its
+/// text.
+pub(super) fn summary(segment: &Segment) -> String {
+    let text = leading_text(segment);
+    let start = &text[..text.floor_char_boundary(MAX_REPORTED)];
+    format!("{} from port {} to {}\n{start}", size(segment), segment.from, segment.to)
+}
+
 /// Returns the whole payload if it is text. Otherwise returns the payload's first line if that line is text,
 /// and an empty string if it is not.
-pub(super) fn leading_text(segment: &Segment) -> &str {
+fn leading_text(segment: &Segment) -> &str {
     let is_binary = |letter: char| letter.is_ascii_control() && !letter.is_ascii_whitespace();
     let whole = str::from_utf8(&segment.bytes).ok().filter(|text| !text.contains(is_binary));
     whole

@@ -2,7 +2,6 @@ use glomers_checker::history::Recorded;
 use glomers_simulator::log::Log;
 use glomers_simulator::nemesis::Span;
 
-use super::connections::Connections;
 use super::*;
 use crate::recording::Recording;
 use crate::{page, story, trace};
@@ -86,16 +85,6 @@ fn a_segment_reads_as_a_sentence_that_is_safe_for_a_terminal() {
 }
 
 #[test]
-fn a_connection_stalls_until_its_lost_segment_arrives_and_counts_its_bytes_once() {
-    let connections = Connections::of(&outage(1)).all;
-    let [first, refused, last] = &connections[..] else { panic!("{connections:?}") };
-    let stalls: Vec<_> = first.stalls.iter().map(|stall| (stall.from_ns, stall.to_ns)).collect();
-    assert_eq!((stalls, first.bytes, first.retransmissions), (vec![(100 * MS, Some(300 * MS))], [7, 3], 1));
-    let endings = [first, refused, last].map(|connection| connection.ended.map(|(kind, _)| kind));
-    assert_eq!(endings, [Some(Kind::Reset), Some(Kind::Refuse), None]);
-}
-
-#[test]
 fn a_timeline_collapses_repetitions_and_quotes_only_notable_log_lines() {
     let log = "-1.000 s n1 INFO stderr: 2030/01/01 00:00:01 listening on port 7000\n\
         0.650 s n1 INFO stderr: 2030/01/01 00:00:02 listening on port 7000\n\
@@ -103,18 +92,14 @@ fn a_timeline_collapses_repetitions_and_quotes_only_notable_log_lines() {
         0.660 s n1 INFO stderr: 2030/01/01 00:00:03 [WRN] 4 entries are missing\x1b[2J\n\
         0.800 s n1 INFO stderr: {\"level\":\"info\",\"ts\":5,\"msg\":\"elected leader\"}\n";
     let expected = [
-        "0.100 s    a connection from n0 to n1:7000 stalls until 0.300 s",
         "0.500 s  kill of the process of n1, restart at 0.650 s; unsynced writes survive",
-        "0.500 s    n1 resets the connection from n0:41001",
-        "0.600 s    n1:7000 refuses the connection from n0:41002 (999 more refusals by 0.600 s)",
         r"0.650 s    n1 logs: [WRN] 3 entries are missing\u{1b}[2J (1 more like it)",
-        "0.700 s    n0 reconnects to n1:7000",
         "0.800 s    n1 logs: info: elected leader",
     ];
     assert_eq!(story::of(&recording(outage(1000), log)), expected);
     assert_eq!(
         story::of(&recording(Journal::default(), log)),
-        [expected[1]],
+        [expected[0]],
         "a run without sockets quotes no log"
     );
 }
