@@ -4,7 +4,6 @@ use std::fs;
 use std::path::PathBuf;
 use std::process::{Command, Output};
 
-use glomers_test_support::http::get;
 use glomers_test_support::process::Process;
 use glomers_test_support::terminal::{CTRL_C, Terminal};
 use glomers_test_support::tools::with_language;

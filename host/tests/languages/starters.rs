@@ -12,10 +12,6 @@ use serde_json::Value;
 
 use super::support::{host, host_ok};
 
-#[path = "../../crates/grading/src/lessons/starter/templates/rust/json.rs"]
-#[allow(dead_code)]
-mod starter_json;
-
 super::each_language!(
     #[ignore = "suite: rust-programs"]
     the_starter_replies_and_fails
@@ -161,19 +157,6 @@ fn a_javascript_starter_can_call_the_key_value_service() {
         "main.mjs",
         &[(ADD_TODO, add), (": 0 }", ": await seqKv.read('sum').catch(() => 0) }")],
     );
-}
-
-#[test]
-fn the_json_of_the_rust_starter_agrees_with_serde() {
-    use starter_json::Json;
-
-    let text =
-        r#" {"a": [1, -2, null, true, false, [], {}], "\u00e9\ud83d\ude00": "é \"\\\/\b\f\n\r\t\u0000"} "#;
-    let printed = Json::parse(text).unwrap().to_string();
-    assert_eq!(printed.parse::<Value>().unwrap(), text.parse::<Value>().unwrap());
-    for malformed in ["", "[1,]", "[1 2]", "{\"a\" 1}", "\"open", "\"\\u12", "\"\\é\"", "1 1", "["] {
-        assert_eq!(Json::parse(malformed), None, "{malformed}");
-    }
 }
 
 #[test]

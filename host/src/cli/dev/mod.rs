@@ -19,6 +19,7 @@ use anyhow::{Result, bail};
 use clap::Args;
 use glomers_campaign::project_file;
 use glomers_protocol::HOST;
+use glomers_protocol::repository::create_ignored;
 
 use self::challenge::Grading;
 use self::changes::{Changes, Interrupt};
@@ -246,6 +247,7 @@ impl Round<'_> {
         if self.interrupt.is_pending() {
             return Ok(());
         }
+        create_ignored("store".as_ref(), "*")?;
         let page = write_page(&recording, REPORT.as_ref(), &Vec::new)?;
         if self.arguments.open {
             OPENED.call_once(|| report::open(page));

@@ -93,7 +93,7 @@ const SKELETONS: &[Skeleton] = &[
         test: None,
         program: Some(Program {
             handlers: source!("src/main.rs", "rust/main.rs.in"),
-            library: &[source!("src/node.rs", "rust/node.rs"), source!("src/json.rs", "rust/json.rs")],
+            library: &[source!("src/node.rs", "rust/node.rs")],
             kv: source!("src/kv.rs", "rust/kv.rs"),
             build: Some("cargo build --release --target-dir target"),
             executable: "target/release/<%name%>",

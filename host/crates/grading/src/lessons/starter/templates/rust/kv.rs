@@ -4,8 +4,11 @@
 
 use std::time::Duration;
 
-use crate::json::{FromJson, ToJson};
-use crate::node::{body, Node, Result};
+use serde::de::DeserializeOwned;
+use serde::Serialize;
+use serde_json::json;
+
+use crate::node::{Node, Result};
 
 const TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -27,20 +30,20 @@ impl Kv {
     }
 
     /// Returns a key's value. A missing key is `KEY_DOES_NOT_EXIST`.
-    pub fn read<T: FromJson>(&self, key: &str) -> Result<T> {
-        self.node.call(self.service, body("read").with("key", key), TIMEOUT)?.field("value")
+    pub fn read<T: DeserializeOwned>(&self, key: &str) -> Result<T> {
+        self.node.call(self.service, json!({"type": "read", "key": key}), TIMEOUT)?.field("value")
     }
 
     /// Sets a key.
-    pub fn write<T: ToJson>(&self, key: &str, value: &T) -> Result<()> {
-        let request = body("write").with("key", key).with("value", value);
+    pub fn write<T: Serialize>(&self, key: &str, value: &T) -> Result<()> {
+        let request = json!({"type": "write", "key": key, "value": value});
         self.node.call(self.service, request, TIMEOUT).map(drop)
     }
 
     /// Sets a key to `to` if its value is `from`. Any other value is `PRECONDITION_FAILED`.
     /// A missing key is created if `create` is true, and is `KEY_DOES_NOT_EXIST` otherwise.
-    pub fn cas<T: ToJson>(&self, key: &str, from: &T, to: &T, create: bool) -> Result<()> {
-        let request = body("cas").with("key", key).with("from", from).with("to", to);
-        self.node.call(self.service, request.with("create_if_not_exists", &create), TIMEOUT).map(drop)
+    pub fn cas<T: Serialize>(&self, key: &str, from: &T, to: &T, create: bool) -> Result<()> {
+        let request = json!({"type": "cas", "key": key, "from": from, "to": to, "create_if_not_exists": create});
+        self.node.call(self.service, request, TIMEOUT).map(drop)
     }
 }

@@ -10,7 +10,8 @@ use std::sync::Mutex;
 use std::time::Duration;
 use std::{io, thread};
 
-use crate::json::{FromJson, Json};
+use serde::de::DeserializeOwned;
+use serde_json::{json, Value};
 
 // Maelstrom's error codes. After TIMEOUT or CRASH, the request may or may not have taken effect.
 pub const TIMEOUT: i64 = 0;
@@ -37,23 +38,18 @@ impl Error {
 
 pub type Result<T> = std::result::Result<T, Error>;
 
-/// A body of this type. Add fields with [`Json::with`].
-pub fn body(kind: &str) -> Json {
-    Json::Object(BTreeMap::new()).with("type", kind)
-}
-
 /// A request or a reply.
 pub struct Message {
     pub src: String,
     /// The `type` of the body.
     pub kind: String,
-    pub body: Json,
+    pub body: Value,
 }
 
 impl Message {
     /// Converts a field of the body.
-    pub fn field<T: FromJson>(&self, name: &str) -> Result<T> {
-        self.body.get(name).ok_or_else(|| Error {
+    pub fn field<T: DeserializeOwned>(&self, name: &str) -> Result<T> {
+        T::deserialize(&self.body[name]).map_err(|_| Error {
             code: MALFORMED_REQUEST,
             text: format!("`{name}` is missing or has the wrong type in {}", self.body),
         })
@@ -62,9 +58,9 @@ impl Message {
     /// The next message on standard input, or `None` at its end.
     fn read() -> Option<Message> {
         let line = io::stdin().lines().next()?.expect("standard input is readable");
-        let message = Json::parse(&line).and_then(|envelope| {
-            let body: Json = envelope.get("body")?;
-            Some(Message { src: envelope.get("src")?, kind: body.get("type")?, body })
+        let message = line.parse().ok().and_then(|mut envelope: Value| {
+            let (src, body) = (envelope["src"].as_str()?.to_owned(), envelope["body"].take());
+            Some(Message { src, kind: body["type"].as_str()?.to_owned(), body })
         });
         Some(message.unwrap_or_else(|| panic!("not a message with a type: {line}")))
     }
@@ -89,24 +85,24 @@ impl Node {
         let nodes: Vec<String> = init.field("node_ids").expect("the first message is init");
         let peers = nodes.iter().filter(|name| **name != id).cloned().collect();
         let node = Node { id, nodes, peers, next_id: AtomicI64::new(1), pending: Mutex::default() };
-        node.reply(&init, body("init_ok"));
+        node.reply(&init, json!({"type": "init_ok"}));
         Box::leak(Box::new(node))
     }
 
     /// Sends a message that gets no reply. It may be lost.
-    pub fn send(&self, dest: &str, body: Json) {
-        let envelope = Json::Object([("body".to_owned(), body)].into());
-        let line = envelope.with("src", &self.id).with("dest", dest).to_string();
+    pub fn send(&self, dest: &str, body: Value) {
+        let line = json!({"src": self.id, "dest": dest, "body": body}).to_string();
         println!("{line}");
     }
 
     /// Sends a request and waits for its reply. An error reply or a timeout is an `Err`.
     /// Replies arrive only while [`Node::run`] is running.
-    pub fn call(&self, dest: &str, body: Json, timeout: Duration) -> Result<Message> {
+    pub fn call(&self, dest: &str, mut body: Value, timeout: Duration) -> Result<Message> {
         let id = self.next_id.fetch_add(1, Ordering::Relaxed);
         let (sender, receiver) = channel();
         self.pending.lock().unwrap().insert(id, sender);
-        self.send(dest, body.with("msg_id", &id));
+        body["msg_id"] = id.into();
+        self.send(dest, body);
         let reply = receiver.recv_timeout(timeout);
         self.pending.lock().unwrap().remove(&id);
         match reply {
@@ -120,11 +116,11 @@ impl Node {
 
     /// Handles messages, each in its own thread, until standard input ends. The handler's result is
     /// the reply, unless the sender used [`Node::send`].
-    pub fn run(&self, handler: impl Fn(&Message) -> Result<Json> + Sync) {
+    pub fn run(&self, handler: impl Fn(&Message) -> Result<Value> + Sync) {
         let handler = &handler;
         thread::scope(|scope| {
             while let Some(message) = Message::read() {
-                match message.body.get::<i64>("in_reply_to") {
+                match message.body["in_reply_to"].as_i64() {
                     Some(id) => self.complete(id, message),
                     None => drop(scope.spawn(move || self.respond(&message, handler(&message)))),
                 }
@@ -140,17 +136,18 @@ impl Node {
         }
     }
 
-    fn respond(&self, request: &Message, result: Result<Json>) {
+    fn respond(&self, request: &Message, result: Result<Value>) {
         let reply = result.unwrap_or_else(|Error { code, text }| {
             eprintln!("{} from {} failed: error {code}: {text}", request.kind, request.src);
-            body("error").with("code", &code).with("text", &text)
+            json!({"type": "error", "code": code, "text": text})
         });
         self.reply(request, reply);
     }
 
-    fn reply(&self, request: &Message, body: Json) {
-        if let Some(id) = request.body.get::<i64>("msg_id") {
-            self.send(&request.src, body.with("in_reply_to", &id));
+    fn reply(&self, request: &Message, mut body: Value) {
+        if let Some(id) = request.body["msg_id"].as_i64() {
+            body["in_reply_to"] = id.into();
+            self.send(&request.src, body);
         }
     }
 }
