@@ -11,10 +11,12 @@ import (
 )
 
 // The state's fields must be exported. A lock is an exception: the new version gets a new one.
-var state = struct {
+type set struct {
 	mu     sync.Mutex
 	Values []int `json:"values"`
-}{Values: []int{}}
+}
+
+var state = set{Values: []int{}}
 
 // merge adds values to the set, and returns a copy of the set.
 func merge(values ...int) []int {

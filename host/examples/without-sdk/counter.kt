@@ -23,6 +23,8 @@ const val LIN_KV = 0
 
 var self = ""
 var nodes = listOf<String>()
+var ownTimer = 0L
+val openReads = mutableSetOf<Long>()
 val totals = mutableMapOf<String, Long>()
 
 fun totalsAsJson(): String = totals.entries.joinToString(",", "{", "}") { "\"${it.key}\":${it.value}" }
@@ -65,7 +67,7 @@ fun readContext(id: Int, idLength: Int, ids: Int, idCount: Int) {
 
 @WasmExport fun node_init(id: Int, idLength: Int, ids: Int, idCount: Int, settings: Int, settingCount: Int): Int {
     readContext(id, idLength, ids, idCount)
-    setTimer(500)
+    ownTimer = setTimer(500)
     return withMemory { put(0, 0, 0) }
 }
 
@@ -82,17 +84,18 @@ fun readContext(id: Int, idLength: Int, ids: Int, idCount: Int) {
 }
 
 @WasmExport fun events_on_timer(timer: Long): Unit = withMemory {
+    if (timer != ownTimer) return@withMemory // A timer of the old version.
     val (value, length) = put(totalsAsJson())
     for (node in nodes) {
         val (key, keyLength) = put("\"$node\"")
-        if (node == self) kvWrite(LIN_KV, key, keyLength, value, length, 1000) else kvRead(LIN_KV, key, keyLength, 1000)
+        if (node == self) kvWrite(LIN_KV, key, keyLength, value, length, 1000) else openReads.add(kvRead(LIN_KV, key, keyLength, 1000))
     }
-    setTimer(500)
+    ownTimer = setTimer(500)
 }
 
 @WasmExport fun events_on_reply(call: Long, isFailure: Int, value: Int, length: Int, unused: Int) {
-    // A write returns null, which has no members. The next timer repeats a call that failed.
-    if (isFailure == 0) merge(textAt(value, length))
+    // The next timer repeats a call that failed.
+    if (openReads.remove(call) && isFailure == 0) merge(textAt(value, length))
     freeAllComponentModelReallocAllocatedMemory()
 }
 
@@ -101,9 +104,9 @@ fun readContext(id: Int, idLength: Int, ids: Int, idCount: Int) {
     put(0, 1, 1, bytes, length) // ok, some, version 1
 }
 
-// The timer and the open calls of the old version continue.
 @WasmExport fun migrate_load(id: Int, idLength: Int, ids: Int, idCount: Int, settings: Int, settingCount: Int, version: Int, bytes: Int, length: Int): Int {
     readContext(id, idLength, ids, idCount)
+    ownTimer = setTimer(500)
     if (version == 1) merge(textAt(bytes, length))
     return withMemory { if (version == 1) put(0, 0, 0) else put("unknown version $version").let { put(1, it.first, it.second) } }
 }

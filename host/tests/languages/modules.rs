@@ -3,6 +3,7 @@
 mod drafts;
 mod managed;
 mod starting;
+mod timers;
 
 use std::fs;
 use std::path::Path;

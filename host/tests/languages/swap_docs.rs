@@ -12,13 +12,15 @@ use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 
+use glomers_test_support::driver::Driver;
 use glomers_test_support::plugins::plugin;
 use glomers_test_support::terminal::{CTRL_C, CTRL_D, Terminal};
 use glomers_test_support::tools::with_language;
 use glomers_test_support::{cargo_directory, host_executable, root};
 use glomers_toolchains::Language;
+use serde_json::json;
 
-use crate::support::{PATIENCE, build_source, new_project};
+use crate::support::{PATIENCE, build_source, load_text, new_project};
 
 const EXAMPLES: &str = "host/docs/swapping.md";
 const REFERENCE: &str = "host/docs/swap-reference.md";
@@ -230,12 +232,16 @@ fn the_chapter_can_be_followed() {
     assert!(reader.follow(&read("guest-sdk/src/guide/hot_swap.md")) > 0);
 }
 
+/// The source of the page's example in a language.
+fn example(page: &str, language: &Language) -> String {
+    let (_, link) = page.split_once(&format!("[{}](", language.title)).expect("a link to the example");
+    read(&format!("host/docs/{}", link.split_once(')').unwrap().0))
+}
+
 /// A run in which no swap succeeds has an unknown verdict, so the command fails unless the example swaps.
 fn the_example_swaps(language: &Language) {
     let (page, place) = (read(EXAMPLES), tempfile::tempdir().unwrap());
-    let (_, link) = page.split_once(&format!("[{}](", language.title)).expect("a link to the example");
-    let source = read(&format!("host/docs/{}", link.split_once(')').unwrap().0));
-    build_source(place.path(), "mine", language, &source);
+    build_source(place.path(), "mine", language, &example(&page, language));
     let mut reader = Reader::new(&place.path().join("mine"));
     first_block(&page, "sh").lines().for_each(|line| reader.run(line));
 }
@@ -244,6 +250,48 @@ crate::each_language!(@test the_example_swaps rust #[ignore = "suite: guide"]);
 crate::each_language!(@test the_example_swaps go #[ignore = "suite: go guide"]);
 crate::each_language!(@test the_example_swaps js #[ignore = "suite: js guide"]);
 crate::each_language!(@test the_example_swaps python #[ignore = "suite: python guide"]);
+
+fn the_conversion_renames_a_field(language: &Language) {
+    let page = read(EXAMPLES);
+    let conversion = first_block(page.split_once("## Converting the state").unwrap().1, language.name);
+    let edits: &[(&str, &str)] = match language.name {
+        "rust" => &[
+            ("Set {\n    values", "Set {\n    elements"),
+            ("state().values", "state().elements"),
+            ("impl Migrate for Set {\n    const VERSION: u32 = 1;\n}", conversion),
+        ],
+        "go" => &[
+            ("Values []int `json:\"values\"`", "Elements []int `json:\"elements\"`"),
+            ("set{Values", "set{Elements"),
+            ("state.Values", "state.Elements"),
+            ("Migrate(1", "Migrate(2"),
+            ("\"log\"", "\"encoding/json\"; \"log\""),
+            ("func main", &format!("{conversion}\nfunc main")),
+        ],
+        "js" => &[("state.values", "state.elements"), ("const state = node.state({ values: new Set() });", conversion)],
+        _ => &[("state.values", "state.elements"), ("values: set", "elements: set"), ("state = node.state(State())", conversion)],
+    };
+    let source = example(&page, language);
+    let renamed = edits.iter().fold(source.clone(), |source, (old, new)| {
+        assert!(source.contains(old), "the example lacks `{old}`");
+        source.replace(old, new)
+    });
+    let [old, new] = [source, renamed].map(|source| load_text(language, &source));
+    let mut node = Driver::started(&old, &[]);
+    node.receive("c1", &json!({"type": "add", "element": 7, "msg_id": 2}));
+    assert_eq!(node.try_swap(&new, false), Ok(()));
+    assert!(node.try_swap(&old, false).is_err(), "the old version cannot read the new state");
+    assert_eq!(node.ask("read")["value"], json!([7]));
+}
+
+mod conversions {
+    use super::*;
+
+    crate::each_language!(@test the_conversion_renames_a_field rust #[ignore = "suite: guide"]);
+    crate::each_language!(@test the_conversion_renames_a_field go #[ignore = "suite: go guide"]);
+    crate::each_language!(@test the_conversion_renames_a_field js #[ignore = "suite: js guide"]);
+    crate::each_language!(@test the_conversion_renames_a_field python #[ignore = "suite: python guide"]);
+}
 
 #[test]
 fn the_page_shows_the_tested_example() {

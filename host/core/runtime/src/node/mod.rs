@@ -249,11 +249,21 @@ impl<E: Environment> Node<E> {
         assert_eq!(check_swap_invariants(self), Ok(()));
     }
 
+    fn fire_old_timer(&mut self, timer: u64) {
+        let newest = self.core().calls.newest_timer();
+        self.deliver(Event::Timer(timer));
+        let is_renewed = self.core().calls.newest_timer() > newest;
+        if is_renewed && !std::mem::replace(&mut self.runner.old_timers.were_renewed, true) {
+            self.runner.log(Level::Warn, runner::old_timers::WARNING);
+        }
+    }
+
     /// Delivers the timers, syncs, timeouts and expiries that are due.
     fn fire_alarms(&mut self, now_ns: u64) -> Result<(), Trap> {
         loop {
             let with_timers = !self.defers_timers();
             match self.core().calls.pop_due(now_ns, with_timers) {
+                Some(Due::Timer(timer)) if timer <= self.runner.old_timers.newest => self.fire_old_timer(timer),
                 Some(Due::Timer(timer)) => self.deliver(Event::Timer(timer)),
                 Some(Due::Synced(call)) => self.deliver(Event::Synced(call)),
                 Some(Due::TimedOut(call, identity)) => {

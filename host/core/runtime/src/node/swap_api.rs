@@ -2,6 +2,7 @@
 
 use std::task::Poll;
 
+use super::runner::old_timers;
 use super::runner::background::Background;
 use super::swap::disk::watched::{self, FailedRestart};
 use super::swap::handover::plan::{Accepts, StateEditor};
@@ -174,7 +175,8 @@ pub fn try_restart<E: Environment>(
 /// these calls are not recorded, and may trap.
 pub fn final_state_warnings<E: Environment>(Node { runner, .. }: &mut Node<E>) -> Vec<String> {
     if runner.has_started && runner.guest.can_migrate() {
-        variables::final_warnings(runner)
+        let of_timers = runner.old_timers.were_renewed.then(|| old_timers::WARNING.to_owned());
+        variables::final_warnings(runner).into_iter().chain(of_timers).collect()
     } else {
         Vec::new()
     }

@@ -11,6 +11,7 @@ mod background_start;
 pub(super) mod copies;
 mod disk_format;
 pub(super) mod observer;
+pub(super) mod old_timers;
 pub(super) mod recorded_outcomes;
 pub(super) mod recording;
 pub(super) mod standby;
@@ -20,6 +21,7 @@ pub(super) mod subprocess;
 use std::sync::Arc;
 
 use self::observer::Observer;
+use self::old_timers::OldTimers;
 use self::recording::Recording;
 use self::standby::Standby;
 use self::startup::{InitCalls, Step};
@@ -54,6 +56,7 @@ pub(super) struct Runner<E: Environment> {
     /// has a tape.
     pub recording: Option<Box<Recording>>,
     pub standby: Standby<E>,
+    pub old_timers: OldTimers,
     observer: Option<Box<Observer<E>>>,
     /// See [`Environment::contains_crashes`].
     pub contains_crashes: bool,
@@ -92,6 +95,7 @@ impl<E: Environment> Runner<E> {
             copy_method,
             recording: is_recorded.then(|| Box::new(Recording::new(None, vec![Step::Init]))),
             standby: Standby::default(),
+            old_timers: OldTimers::default(),
             observer: None,
             contains_crashes,
             undone_crashes: 0,

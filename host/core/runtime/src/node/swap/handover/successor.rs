@@ -220,9 +220,12 @@ impl<E: Environment> Successor<E> {
         // The successor's deadlines count from the start of the attempt. After a long pause, its timers would
         // be early, and its calls would time out before they are sent.
         core.calls.postpone_since(&outstanding.calls, pause_ns);
+        let inherited = outstanding.calls.newest_timer();
+        let has_set_timers = core.calls.newest_timer() > inherited && !plugin.has_handover() && !plugin.polls_timers();
+        runner.old_timers.newest = if has_set_timers { inherited } else { 0 };
         if self.loaded.is_some()
             && !self.startup.with_init
-            && core.gate.disk_format.is_none()
+            && runner.core().gate.disk_format.is_none()
             && plugin.has_disk()
         {
             runner.core().gate.disk_format = runner.declared_format(plugin);
