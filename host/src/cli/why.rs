@@ -1,4 +1,4 @@
-//! `host why`: finds the faults or the order of events that a run's failure needs.
+//! `host why`: finds the faults that a run's failure needs.
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -22,11 +22,10 @@ use super::status::{self, INTERNAL_ERROR};
 use super::terminal::{mark_answer, note, print_line, with_spinner};
 use super::units::duration;
 
-/// Find the faults and events that caused a failure.
+/// Find the faults that caused a failure.
 ///
 /// The command replays the run with fewer faults, to find the faults that the failure needs. It shows
-/// how the last necessary fault changed the run. If the failure needs no fault, the command looks for two
-/// events whose order matters.
+/// how the last necessary fault changed the run.
 ///
 /// Ctrl-C stops the search and prints the results so far.
 ///
@@ -85,7 +84,7 @@ fn explain(arguments: &Arguments) -> Result<()> {
 
     let limit = Limit::new(arguments.budget)?;
     let is_over = || limit.is_over();
-    let find = || causes::find(trial, &ready.plan.keeping, (&test, &outcome), &problem, &is_over);
+    let find = || causes::find(trial, &ready.plan.keeping, &outcome, &problem, &is_over);
     let explanation = with_spinner("replaying the run without its faults", find)?;
     print_line("")?;
     explanation.lines.iter().try_for_each(|line| print_line(&excerpt(line, usize::MAX)))?;

@@ -94,21 +94,18 @@ fn only_the_necessary_faults_are_named() {
 
 #[test]
 #[ignore = "suite: js"]
-fn a_bug_without_a_fault_has_two_events_whose_order_matters() {
+fn a_bug_without_a_fault_is_told_from_one_that_needs_a_delay() {
     Project::with("outbox.js", |project| {
-        // Two elements are lost, so no single change of order would make the original run pass.
         let pause = json!({"at": 1.3, "until": 1.4, "fault": "pause", "nodes": ["n2"]});
         let (output, why) =
             project.why("--time-limit 2", &json!([add(0.1, 1), add(0.415, 2), add(0.835, 3), pause]));
         assert!(output.contains("the bug needs no fault: the run also fails without its 1 "), "{output}");
-        assert!(output.contains("in a replay with 1 of the 3 operations"), "{output}");
-        assert_steps(&why["order"], &["0.415 s  n1  received add", "0.420 s  n1  received batch_ok"]);
         assert_eq!((&why["needs-fault"], &why["necessary-faults"]), (&json!(false), &json!([])));
 
         let delay = json!({"message": "n2 -> n1", "nth": 2, "latency-ms": 200});
         let (output, why) = project.why("--time-limit 2", &json!([add(0.5, 1), delay]));
         assert_steps(&why["necessary-faults"], &["`batch_ok` from n2 to n1 is delayed until 0.610 s"]);
-        assert!(why["order"].is_null() && !output.contains("needs no fault"), "{output}");
+        assert!(!output.contains("needs no fault"), "{output}");
     });
 }
 

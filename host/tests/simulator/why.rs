@@ -116,9 +116,7 @@ fn what_happens_with_every_seed_needs_no_fault() {
     );
     let folder = run.store.path().join("latest");
     let explained = why(&folder, 2);
-    for line in ["the bug needs no fault", "no two events whose order matters were found"] {
-        assert!(explained.told().contains(line), "{}", explained.told());
-    }
+    assert!(explained.told().contains("the bug needs no fault"), "{}", explained.told());
     let causes: Value = serde_json::from_str(&run.file("why.json")).expect("it is kept beside the run");
     assert_eq!((&causes["problem"], &causes["needs-fault"]), (&"node-died".into(), &false.into()));
     assert!(run.file("report.html").len() > 1000);

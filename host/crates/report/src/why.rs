@@ -25,13 +25,11 @@ pub struct Causes {
     pub undecided_faults: usize,
     /// The lines that compare the runs with and without the last necessary fault.
     pub last_fault_changed: Vec<String>,
-    /// If the failure needs no fault, the two events whose order matters, in the order that fails.
-    pub order: Option<[Step; 2]>,
     /// The number of replays that the search took.
     pub replays: usize,
 }
 
-/// A fault, or an event of a node or a service.
+/// A fault of the run.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Step {

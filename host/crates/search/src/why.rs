@@ -1,6 +1,4 @@
-//! Explains a failing run by replaying it with changes. [`necessity`] finds the faults that the failure needs,
-//! and [`order`] explains a failure that needs none.
+//! Finds the faults that a failure needs, by replaying its run with fewer of them.
 
 pub mod necessity;
-pub mod order;
 pub mod replays;

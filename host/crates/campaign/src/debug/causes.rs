@@ -1,23 +1,22 @@
-//! Produces the output of `host why`. If a failure needs faults, the output lists them and
-//! shows what the last fault changed. If it needs no fault, the output names the two events whose order
-//! matters. `glomers_search::why` runs the replays, and this module describes their results.
+//! Produces the output of `host why`: the faults that a failure needs, and what the last one changed.
+//! `glomers_search::why` runs the replays.
 
 use anyhow::Result;
 use glomers_checker::checker::verdict::{Finding, seconds};
 use glomers_checker::checker::{Anomaly, Problem, Valid};
+use glomers_protocol::HOST;
 use glomers_report::findings::{self, counted};
 use glomers_report::why::{Causes, Step};
-use glomers_report::{payload, story};
+use glomers_report::story;
 use glomers_search::shrink::Candidate;
 use glomers_search::why::necessity::{self, Fault, Necessity};
-use glomers_search::why::order::{self, Event, Order};
 use glomers_search::why::replays::Replays;
 use glomers_simulator::journal::Note;
 use glomers_simulator::schedule::Entry;
 use glomers_simulator::{Test, notes_of_entries};
 
 use super::track::Track;
-use super::{divergence, telling};
+use super::divergence;
 use crate::trial::{Keeping, Outcome, Trial};
 
 /// The maximum number of necessary faults that are printed. `why.json` has all of them.
@@ -42,22 +41,24 @@ impl Explanation {
     }
 }
 
-/// Explains the failure `problem` in `outcome`, which is a run of the trial's test. `recorded` is the test
-/// configuration with which the run's node events were recorded. No further replay starts once `is_over`
-/// returns true.
+/// Explains the failure `problem` in `outcome`, which is a run of the trial's test. No further replay
+/// starts once `is_over` returns true.
 pub fn find(
     trial: &Trial,
     keeping: &Keeping,
-    (recorded, outcome): (&Test, &Outcome),
+    outcome: &Outcome,
     problem: &Problem,
     is_over: &dyn Fn() -> bool,
 ) -> Result<Explanation> {
     let mut replays = Replays::new(trial, outcome, problem, is_over);
     let necessity = necessity::find(&mut replays);
     let mut explanation = if necessity.needs_fault == Some(false) {
-        let operations = replays.failing().size().operations;
-        let order = order::find(&mut replays, recorded);
-        explain_order(keeping, &replays, order, necessity.faults, operations)?
+        let reason = match necessity.faults {
+            0 => "the run has none".to_owned(),
+            count => format!("the run also fails without its {}", counted(count, "injected fault")),
+        };
+        let next = format!("  `{HOST} shrink` finds the operations that it needs");
+        Explanation { lines: vec![format!("the bug needs no fault: {reason}"), next], causes: Causes::default() }
     } else {
         explain_faults(trial, keeping, &replays, &necessity, |replay| {
             headline(replay, problem).filter(|found| Some(found) != headline(outcome, problem).as_ref())
@@ -180,55 +181,3 @@ fn describe_fault(failing: &Candidate, track: &Track, notes: &[Option<Note>], fa
     }
 }
 
-/// Explains a failure that also occurs without faults. `faults` and `operations` are the numbers of faults
-/// and operations in the original run.
-fn explain_order(
-    keeping: &Keeping,
-    replays: &Replays<'_>,
-    order: Option<Order>,
-    faults: usize,
-    operations: usize,
-) -> Result<Explanation> {
-    let mut lines = vec![match faults {
-        0 => "the bug needs no fault: the run has none".to_owned(),
-        _ => format!(
-            "the bug needs no fault: the run also fails without its {}",
-            counted(faults, "injected fault")
-        ),
-    }];
-    let count = counted(replays.count(), "replay");
-    let Some(Order { test, outcome, events, moved, moved_to_ns }) = order else {
-        lines.push(format!("no two events whose order matters were found in {count}"));
-        return Ok(Explanation { lines, causes: Causes::default() });
-    };
-    let track = track(keeping, &test, outcome)?;
-    let steps = events.map(|event| describe_event(&track, &event));
-    let scope = match replays.failing().size().operations {
-        kept if kept < operations => format!(", in a replay with {kept} of the {operations} operations"),
-        _ => String::new(),
-    };
-    lines.push(format!("the order of these two events matters{scope} ({count}):"));
-    lines.extend(steps.iter().flat_map(|step| step.text.lines()).map(|line| format!("  {line}")));
-    let [which, side] = [["first", "after the second"], ["second", "before the first"]][moved];
-    lines.push(format!(
-        "the anomaly disappears if the {which} happens just {side}, at {}",
-        seconds(moved_to_ns)
-    ));
-    Ok(Explanation { lines, causes: Causes { order: Some(steps), ..Causes::default() } })
-}
-
-fn describe_event(track: &Track, event: &Event) -> Step {
-    let messages = &track.recording.messages;
-    let of_service = |message| {
-        let (src, dest, kind) = (messages.src(message), messages.dest(message), messages.kind(message));
-        let body = telling::short(&payload::readable(&messages.body(message)));
-        vec![
-            format!("{}  {dest}  received {kind} #{message} from {src}", seconds(event.time_ns)),
-            format!("    {body}"),
-        ]
-    };
-    let lines =
-        event.turn.map(|turn| telling::happened(track, turn)).or_else(|| event.message.map(of_service));
-    let escaped = lines.into_iter().flatten().map(|line| findings::line("", &line));
-    Step { time_ns: event.time_ns, text: escaped.collect::<String>().trim_end().to_owned() }
-}

@@ -130,6 +130,47 @@ fn sent(track: &Track, node: &str, message: MessageId) -> String {
     format!("{kind} #{message}{from} to {dest}")
 }
 
+/// Describes the lost messages and the faults after `from_ns` and up to `to_ns`. Both times are on the run's
+/// clock.
+fn around(track: &Track, [from_ns, to_ns]: [u64; 2]) -> Vec<String> {
+    let recording = &track.recording;
+    let is_between =
+        |time_ns: i64| (track.since_load_ns(from_ns)..track.since_load_ns(to_ns)).contains(&(time_ns - 1));
+    let moments = track.moments();
+    let [first, end] =
+        [from_ns, to_ns].map(|time_ns| moments.partition_point(|moment| moment.time_ns <= time_ns));
+    let lost = moments[first..end].iter().filter(|moment| matches!(moment.happening, Happening::Lost(_)));
+    let mut lines: Vec<(i64, String)> =
+        lost.map(|lost| (track.since_load_ns(lost.time_ns), message_moment(track, lost))).collect();
+    for fault in &recording.faults {
+        let nodes =
+            if fault.nodes.is_empty() { String::new() } else { format!(" of {}", fault.nodes.join(", ")) };
+        let has_duration = describe_named(&fault.family).is_none_or(|row| row.has_duration);
+        let lasts = |to_ns: &u64| *to_ns != fault.from_ns && has_duration;
+        let times = [(Some(fault.from_ns), "begins"), (fault.to_ns.filter(lasts), "ends")];
+        for (time_ns, what) in times {
+            let time_ns = time_ns.map(|time_ns| i64::try_from(time_ns).unwrap_or(i64::MAX));
+            if let Some(time_ns) = time_ns.filter(|time_ns| is_between(*time_ns)) {
+                lines.push((time_ns, format!("{}{nodes} {what}", fault.family)));
+            }
+        }
+    }
+    let notes =
+        story::damage_notes(recording).filter_map(|note| Some((i64::try_from(note.time_ns).ok()?, note)));
+    lines.extend(
+        notes.filter(|(time_ns, _)| is_between(*time_ns)).map(|(time_ns, note)| (time_ns, quote(&note.text))),
+    );
+    lines.sort_by_key(|(time_ns, _)| *time_ns);
+    let more = lines.len().saturating_sub(MAX_LINES);
+    let mut told: Vec<_> = lines
+        .into_iter()
+        .take(MAX_LINES)
+        .map(|(time_ns, what)| format!("  ~ {}  {what}", moment(time_ns)))
+        .collect();
+    told.extend((more > 0).then(|| format!("  ~ and {more} more")));
+    told
+}
+
 /// Describes in one line that a message was sent, received or lost.
 fn message_moment(track: &Track, moment: &Moment) -> String {
     let messages = &track.recording.messages;

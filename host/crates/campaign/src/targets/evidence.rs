@@ -11,6 +11,7 @@ use glomers_report::findings::counted;
 use glomers_simulator::journal::Happening;
 use glomers_simulator::results::{Hop, late_replies, slowest_path};
 use glomers_simulator::{Run, Test};
+use glomers_simulator::workload::Descriptor;
 
 use super::{Figure, Target};
 use crate::trial::Outcome;
@@ -73,7 +74,7 @@ fn counts(run: &Run) -> Vec<String> {
 /// Describes the path of the value that reads have missed for the longest time. `checked` is the JSON result
 /// of the workload's checker.
 fn slowest_value(test: &Test, run: &Run, checked: &str) -> Option<[String; 2]> {
-    let add = test.workload.descriptor()?.spread_request?;
+    let add = Descriptor::named(test.workload.name())?.spread_request?;
     let checked: serde_json::Value = serde_json::from_str(checked).ok()?;
     let value = checked.pointer("/worst-stale/0/element")?.to_string();
     let path = slowest_path(run, &test.options.nodes, add, &value)?;
