@@ -38,7 +38,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
     let command = format!("{HOST} debug {}", quoted(&arguments.stored.run.to_string_lossy()));
     let mut session = glomers_campaign::debug::open(plan.trial, plan.keeping, command, Some(&scenario.path))?;
     // Ctrl-C cancels the current command. A second one, with nothing left to cancel, exits the debugger.
-    flag_on_signal(SIGINT, INTERRUPTED, session.work.stop())?;
+    flag_on_signal(SIGINT, INTERRUPTED, &session.is_cancelled)?;
     let execute =
         |session: &mut Session, line: &str| with_spinner("press Ctrl-C to cancel", || session.obey(line));
     match terminal::talk(&mut session, execute) {
@@ -49,4 +49,3 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
         Err(error) => Err(error).context("cannot read standard input or write standard output"),
     }
 }
-

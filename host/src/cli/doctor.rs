@@ -13,12 +13,8 @@ use glomers_toolchains::program::missing_tool;
 use glomers_toolchains::{LANGUAGES, Language, nats};
 use rayon::iter::{IntoParallelRefIterator, ParallelIterator};
 
-use super::bundled;
 use super::default_language::PROGRAM_LANGUAGES;
 use super::terminal::{Cell, Table, Tone, print_line, print_table, with_spinner};
-
-/// The open-file limit should allow this many node processes, which is more than a typical test needs.
-const MANY_NODES: u64 = 100;
 
 /// Check the installation and suggest fixes
 ///
@@ -41,12 +37,10 @@ type Finding = (State, &'static str, String);
 
 pub(super) fn run(_: &Arguments) -> Result<ExitCode> {
     let findings = with_spinner("checking the installation", || {
-        let mut findings = vec![engine(), bundled_plugins(), store(), cache()];
+        let mut findings = vec![engine(), store(), cache()];
         findings.extend(programs());
         findings.extend(languages());
         findings.extend(cfg!(unix).then(servers));
-        findings.push(browser());
-        findings.extend(open_files());
         findings
     });
     let mut table = Table::default();
@@ -73,18 +67,6 @@ fn engine() -> Finding {
     match Sandbox::new() {
         Ok(_) => (State::Works, "plugins", "the WebAssembly engine runs".to_owned()),
         Err(error) => (State::Broken, "plugins", format!("the WebAssembly engine does not start: {error:#}")),
-    }
-}
-
-fn bundled_plugins() -> Finding {
-    let what = "examples";
-    match bundled::names().len() {
-        0 => (
-            State::Missing,
-            what,
-            format!("this build has no bundled plugins; in a checkout, run `{HOST} build`"),
-        ),
-        count => (State::Works, what, format!("{count} plugins are bundled")),
     }
 }
 
@@ -191,29 +173,4 @@ fn servers() -> Finding {
             (State::Missing, what, format!("--on nats and `{HOST} serve --node` need nats-server; {next}"))
         }
     }
-}
-
-fn browser() -> Finding {
-    let what = "browser";
-    let has_screen = !cfg!(target_os = "linux")
-        || ["DISPLAY", "WAYLAND_DISPLAY"].iter().any(|name| std::env::var_os(name).is_some());
-    let launchers = open::commands("report.html");
-    let launcher = launchers.iter().find(|command| glomers_toolchains::has_program(command.get_program()));
-    match launcher.filter(|_| has_screen) {
-        Some(_) => (State::Works, what, "--open can show reports".to_owned()),
-        None => {
-            let next = "report.html is self-contained, so you can copy it to a machine that has one";
-            (State::Missing, what, format!("--open cannot find a browser; {next}"))
-        }
-    }
-}
-
-/// Checks how many node processes the open-file limit allows. Returns `None` if no limit applies.
-fn open_files() -> Option<Finding> {
-    let nodes = glomers_processes::most_nodes()?;
-    let enough = format!("the limit allows {nodes} node processes (--bin)");
-    Some(match nodes {
-        MANY_NODES.. => (State::Works, "open files", enough),
-        _ => (State::Missing, "open files", format!("{enough}; for more, run: ulimit -Hn 4096")),
-    })
 }

@@ -372,7 +372,7 @@ fn json(hunt: &HuntSummary, plan: &Plan) -> serde_json::Value {
     let mut json = serde_json::json!({
         "verdict": hunt.verdict(), "findings": findings, "runs": runs, "events": events, "operations": operations, "invalid": invalid,
         "undecided": undecided, "endless": endless, "faults": faults, "seconds": hunt.search_time.as_secs_f64(),
-        "hardly-searched": hunt.has_hardly_searched(), "combinations-not-reached": hunt.unreached, "reach": hunt.reach,
+        "hardly-searched": hunt.has_hardly_searched(), "reach": hunt.reach,
         "cpu-seconds": cpu_time::ProcessTime::now().as_duration().as_secs_f64(),
     });
     if let Some((seed, reason)) = &hunt.doubt {
@@ -498,11 +498,6 @@ fn summary(hunt: &HuntSummary, trial: &Trial) -> String {
     }
     if hunt.verdict() <= Verdict::Unproven && runs > 0 {
         lines.push(limits::describe(&hunt.reach));
-    }
-    let unreached: Vec<_> = hunt.unreached.iter().map(|faults| faults.join(" with ")).collect();
-    if !unreached.is_empty() && !has_findings {
-        lines
-            .push(format!("  fault combinations never reached on different nodes: {}", unreached.join(", ")));
     }
     let (features, last, all) = (tally.features.len(), tally.last_new, tally.runs);
     lines.extend((!has_findings).then(|| format!(

@@ -112,11 +112,8 @@ fn each_edit_is_listed_until_it_is_made() {
     let root = repository(&[MODULE, ("main.go", &MAIN.replace('\n', "\r\n"))]);
     let (root, main) = (root.path(), root.path().join("main.go"));
     assert!(refusal(root, &["build"]).contains("run `host new .`"));
-    let steps = [
-        ("main.go:3:", "`maelstrom \"glomers\"`"),
-        ("main.go:13:", "Migrate"),
-        ("main.go:13:", "OnStart"),
-    ];
+    let steps =
+        [("main.go:3:", "`maelstrom \"glomers\"`"), ("main.go:13:", "Migrate"), ("main.go:13:", "OnStart")];
     assert_steps(&host_ok(root, &["new", "."]), &steps);
     assert!(refusal(root, &["build"]).contains("make the edits"));
     edit(&main, LIBRARY, "glomers");

@@ -117,17 +117,17 @@ fn a_timeline_has_the_timeouts_but_no_heartbeats() {
         for effect in ["sends `copy` to n2", "changes `abandoned`"] {
             assert!(timeline.contains(&format!("n1: timeout of `copy` to n2; it {effect}")), "{timeline}");
         }
-        assert!(!timeline.contains("heartbeat") && !timeline.contains("a timer fires"), "{timeline}");
+        assert!(!timeline.contains("heartbeat"), "{timeline}");
     });
 }
 
 #[test]
 #[ignore = "suite: js"]
-fn a_timeline_has_the_timer_that_matters_and_no_delay_that_was_not_injected() {
+fn a_timeline_has_no_delay_that_was_not_injected() {
     Project::with("outbox.js", |project| {
         let timeline =
             project.shrunk_timeline("--time-limit 0.5 --transient-delays=latency", &json!([add(0.405, 1)]));
-        assert!(timeline.contains("0.400 s    n1: a timer fires; it sends `batch` to n2"), "{timeline}");
+        assert!(timeline.contains("n1: add 1"), "{timeline}");
         for word in ["delayed", "in flight", "timeout", "like it"] {
             assert!(!timeline.contains(word), "{timeline}");
         }

@@ -268,8 +268,15 @@ fn the_conversion_renames_a_field(language: &Language) {
             ("\"log\"", "\"encoding/json\"; \"log\""),
             ("func main", &format!("{conversion}\nfunc main")),
         ],
-        "js" => &[("state.values", "state.elements"), ("const state = node.state({ values: new Set() });", conversion)],
-        _ => &[("state.values", "state.elements"), ("values: set", "elements: set"), ("state = node.state(State())", conversion)],
+        "js" => &[
+            ("state.values", "state.elements"),
+            ("const state = node.state({ values: new Set() });", conversion),
+        ],
+        _ => &[
+            ("state.values", "state.elements"),
+            ("values: set", "elements: set"),
+            ("state = node.state(State())", conversion),
+        ],
     };
     let source = example(&page, language);
     let renamed = edits.iter().fold(source.clone(), |source, (old, new)| {
@@ -277,7 +284,7 @@ fn the_conversion_renames_a_field(language: &Language) {
         source.replace(old, new)
     });
     let [old, new] = [source, renamed].map(|source| load_text(language, &source));
-    let mut node = Driver::started(&old, &[]);
+    let mut node: Driver = Driver::started(&old, &[]);
     node.receive("c1", &json!({"type": "add", "element": 7, "msg_id": 2}));
     assert_eq!(node.try_swap(&new, false), Ok(()));
     assert!(node.try_swap(&old, false).is_err(), "the old version cannot read the new state");

@@ -14,8 +14,7 @@ super::each_language!(dropped_messages_are_logged_at_a_limited_rate);
 fn dropped_messages_are_logged_at_a_limited_rate(language: &Language) {
     let file =
         if language.name == "rust" { guest("echo") } else { guest(&format!("lang/echo-{}", language.name)) };
-    let mut driver: Driver =
-        Driver::started(&load::plugin(&file, &fs::read(&file).unwrap()).unwrap(), &[]);
+    let mut driver: Driver = Driver::started(&load::plugin(&file, &fs::read(&file).unwrap()).unwrap(), &[]);
     assert_eq!(driver.ask("gossip")["code"], 10);
     driver.receive("c2", &json!({"type": "echo", "echo": 1}));
     driver.receive("n2", &json!({"type": "late", "in_reply_to": 77}));

@@ -107,10 +107,7 @@ fn a_scenario_opens_in_event_order_with_its_lane_marks_and_lost_message() {
     assert_eq!(browser.count("#pane-events .lost.on"), 1);
 
     browser.click("#pane-folded button");
-    assert_eq!(
-        visible_panes(&mut browser),
-        "messages state operations latency rate traffic logs links"
-    );
+    assert_eq!(visible_panes(&mut browser), "messages state operations latency rate traffic logs links");
     assert!(browser.eval(VERTICAL_ARROWS).as_u64().unwrap() > 0, "without latency, messages take no time");
     assert_eq!(lane_marks(&mut browser), marks);
     browser.press("x");

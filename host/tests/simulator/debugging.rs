@@ -240,7 +240,7 @@ fn ctrl_c_stops_what_takes_long_and_leaves_the_session() {
         while session.hear() != format!("> {line}") {}
     }
     session.signal(Signal::INT);
-    assert!(session.hear().starts_with("stopped at"));
+    assert!(session.hear().starts_with("cancelled"));
     session.say("branches");
     let ending = session.finish();
     assert!(ending.stdout.iter().any(|line| line.starts_with("* 1 ")), "{:?}", ending.stdout);

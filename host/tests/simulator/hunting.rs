@@ -226,15 +226,3 @@ fn a_short_hunt_says_that_it_has_hardly_searched() {
         );
     }
 }
-
-#[test]
-fn rounds_combine_faults_across_nodes_and_the_summary_names_missing_combinations() {
-    // None of these seeds has steady load, whose faults are independent of each other.
-    let flags = "-w unique-ids --plugin unique-ids --nemesis slow,kill --seed 2000 --runs 24 --swarm=none";
-    let missing = |more: &[&str]| {
-        told(&hunt(flags, more)).contains("never reached on different nodes: slow with kill\n")
-    };
-    assert!(missing(&["--strategies=rounds"]));
-    assert!(!missing(&["--strategies=rounds,overlaps"]));
-    assert!(!missing(&["--strategies=rounds", "--node-count=1"]), "one node has no combinations");
-}

@@ -31,21 +31,14 @@ fn refused(run: &Finished, words: &[&str]) {
 }
 
 #[test]
-fn an_interpreter_that_is_not_there_is_named() {
-    refused(&program(b"#!/bin/python-nope\n", 0o755), &["interpreter", "/bin/python-nope", "does not exist"]);
-    refused(&program(b"#! /bin/nope -x\nrest", 0o755), &["interpreter", "/bin/nope,"]);
-    refused(&program(b"#!/usr/bin/env nope-at-all\n", 0o755), &["runs nope-at-all, which is not in PATH"]);
-    refused(&program(b"#!/usr/bin/env -S nope-at-all -u\n", 0o755), &["runs nope-at-all,"]);
-    refused(&program(b"#!/tmp\n", 0o755), &["interpreter", "it is a directory"]);
-}
-
-#[cfg(target_os = "linux")]
-#[test]
-fn words_that_env_takes_for_one_are_shown_with_the_remedy() {
-    refused(
-        &program(b"#!/usr/bin/env sh -e\n", 0o755),
-        &["`sh -e` to env as a single", "#!/usr/bin/env -S sh -e"],
-    );
+fn a_missing_interpreter_keeps_a_test_from_starting() {
+    for (script, words) in [
+        ("#!/bin/nope\n", "check that its interpreter exists"),
+        ("#!/usr/bin/env nope-at-all\n", "nope-at-all"),
+    ] {
+        let run = program(script.as_bytes(), 0o755);
+        assert!(run.status() == 255 && run.stderr().contains(words), "{}", run.stderr());
+    }
 }
 
 #[test]
@@ -111,7 +104,11 @@ fn an_executable_for_another_machine_is_named() {
     let mut header = fs::read("/proc/self/exe").unwrap()[..64].to_vec();
     header[18..20].fill(0xff);
     let run = program(&header, 0o755);
-    assert!(run.status() == 255 && run.stderr().contains("not an executable for this system"), "{}", run.stderr());
+    assert!(
+        run.status() == 255 && run.stderr().contains("not an executable for this system"),
+        "{}",
+        run.stderr()
+    );
     assert!(!self::run(Path::new("/bin/false")).stderr().contains("not an executable"));
 }
 

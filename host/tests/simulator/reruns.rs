@@ -116,9 +116,7 @@ fn a_replay_that_differs_names_what_has_changed() {
     for (release, name) in [(Some("0.0.1 (0123abcd)"), "host 0.0.1 (0123abcd)"), (None, "an earlier release")]
     {
         set_release(&run, release);
-        for words in
-            ["debug latest", "why latest", "shrink latest", "test --no-report --schedule latest"]
-        {
+        for words in ["debug latest", "why latest", "shrink latest", "test --no-report --schedule latest"] {
             let said = host(&run, words, b"");
             assert!(said.contains(&format!("recorded by {name} with the same code")), "{words}: {said}");
             assert!(!said.contains("plugin has") && !said.contains("has fixed"), "{words}: {said}");

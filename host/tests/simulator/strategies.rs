@@ -40,6 +40,29 @@ fn runs_with_strategies_replay_byte_for_byte_from_their_schedules() {
     }
 }
 
+#[test]
+fn only_the_strategy_of_overlaps_slows_one_node_while_another_is_down() {
+    let overlaps = |strategies: &str, seed: u64| {
+        let flags = "-w unique-ids --plugin unique-ids --nemesis slow,kill --no-report";
+        let run = test(&format!("{flags} --seed {seed} --strategies={strategies}"));
+        let spans: Value = serde_json::from_str(&run.file("spans.json")).unwrap();
+        let of = |family: &'static str| {
+            spans["faults"].as_array().unwrap().iter().filter(move |it| it["family"] == family)
+        };
+        // The handover between two rounds takes less than a millisecond.
+        let begins_in = |one: &Value, other: &Value| {
+            one["from-ns"].as_u64().unwrap() + 1_000_000 < other["to-ns"].as_u64().unwrap_or(u64::MAX)
+        };
+        of("slow").any(|slow| {
+            of("kill")
+                .any(|down| slow["nodes"] != down["nodes"] && begins_in(slow, down) && begins_in(down, slow))
+        })
+    };
+    // None of these seeds has steady load, whose faults are independent of each other.
+    let seed = (2000..2024).find(|seed| overlaps("rounds,overlaps", *seed)).expect("a run with an overlap");
+    assert!(!overlaps("rounds", seed));
+}
+
 /// n2 backs off during the partition. If its timers stayed slow afterwards, its next retry would come after the final reads.
 #[test]
 fn slow_timers_end_before_the_final_reads() {

@@ -44,11 +44,7 @@ fn batching_misses_a_latency_target_that_flooding_meets() {
     let run = test(&format!("{LOAD} {BATCHES} --target stable-max-ms=500"));
     let slowest = &run.results()["workload"]["worst-stale"][0]["element"];
     let value = format!("the slowest value, {slowest}, took ");
-    assert_prints(
-        &run,
-        1,
-        &["missed target: stable-max-ms is ", &value, "2 hops", "-> n0 -> "],
-    );
+    assert_prints(&run, 1, &["missed target: stable-max-ms is ", &value, "2 hops", "-> n0 -> "]);
     assert_prints(&test(&format!("{LOAD} {FLOOD} --target stable-max-ms=500")), 0, &[]);
 }
 

@@ -9,7 +9,6 @@ use glomers_test_support::runs::test;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-
 /// What was found out about a run, and a store in which it is kept if it was in none.
 struct Explained {
     output: Output,

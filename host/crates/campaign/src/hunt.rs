@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 use glomers_checker::checker::{Problem, Valid};
 use glomers_search::MAX_EVENTS;
-use glomers_search::hunt::{Combination, Found, Hunt, Reach, Shard, Tally, Wanted};
+use glomers_search::hunt::{Found, Hunt, Reach, Shard, Tally, Wanted};
 use glomers_simulator::Test;
 use glomers_simulator::random::Seed;
 
@@ -83,8 +83,6 @@ pub struct HuntSummary {
     /// If a run found no violation but is weak evidence of correctness, its seed and the reason for the
     /// doubt.
     pub doubt: Option<(u64, String)>,
-    /// The combinations of enabled faults that did not occur in any run of this hunt.
-    pub unreached: Vec<Combination>,
     /// The extremes of the outages, delays and clocks in this hunt's runs.
     pub reach: Reach,
     /// Whether a node called a service in any run of this hunt.
@@ -224,9 +222,9 @@ impl Campaign<'_> {
             }
             self.emit(Event::HuntProgress(&hunt.tally, findings.len()))?;
         }
-        let (tally, unreached) = (mem::take(&mut hunt.tally), hunt.unreached.iter().copied().collect());
+        let tally = mem::take(&mut hunt.tally);
         let (runs, reach) = (tally.runs - runs_before, mem::take(&mut hunt.reach));
-        Ok(HuntSummary { tally, runs, search_time, findings, unreached, reach, ..HuntSummary::default() })
+        Ok(HuntSummary { tally, runs, search_time, findings, reach, ..HuntSummary::default() })
     }
 
     /// Returns the reason why the hunt cannot pass, if there is one. `without_verdict` describes a run or a

@@ -9,9 +9,9 @@ use glomers_toolchains::from_here;
 use glomers_toolchains::program::Variant;
 
 use super::assignment::{Assignment, Claim, Entry, Obstacle};
-use super::pins::PLACEHOLDER;
 use super::discovery::{self, Candidate, Discovery, Omission};
 use super::list::{CHALLENGES, Challenge};
+use super::pins::PLACEHOLDER;
 use super::pins::{self, Pinned};
 use super::slots::Slots;
 use super::solution::Solution;

@@ -36,7 +36,6 @@ use self::process_tree::ProcessTree;
 use self::swaps::Swaps;
 
 pub use self::cluster::{cluster, swapping_cluster};
-pub use self::files::most_nodes;
 pub use self::process_tree::{end_on_signals, is_ending, is_ignored};
 pub use self::program::{CannotRun, Engine, Program, in_path};
 

@@ -29,11 +29,6 @@ pub fn swapping_cluster(program: &Program, _: &[String], _: &crate::SwapFiles) -
     match *program {}
 }
 
-/// Returns no limit on the number of nodes, because this platform starts no node processes.
-pub fn most_nodes() -> Option<u64> {
-    None
-}
-
 /// Does nothing, because there are no child processes to kill on Ctrl-C.
 pub fn end_on_signals(_: impl FnOnce(&str) + Send + 'static) -> io::Result<()> {
     Ok(())

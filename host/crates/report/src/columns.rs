@@ -9,7 +9,7 @@ use base64::engine::general_purpose::STANDARD;
 use base64::write::EncoderWriter;
 use flate2::write::ZlibEncoder;
 use glomers_checker::checker::Anomaly;
-use glomers_checker::history::{History, Kind, Process, notation};
+use glomers_checker::history::{Kind, Process, notation};
 use glomers_protocol::Names;
 use glomers_simulator::journal::{Happening, Journal};
 use glomers_simulator::log::Level;
@@ -146,11 +146,7 @@ fn timeline(recording: &Recording) -> Vec<story::Event> {
     }
 }
 
-fn add_messages(
-    messages: &Journal,
-    types: &mut Names,
-    notes: &mut Vec<String>,
-) -> Packed {
+fn add_messages(messages: &Journal, types: &mut Names, notes: &mut Vec<String>) -> Packed {
     let [mut src, mut dest, mut kind, mut event_kind, mut gap, mut message_distance] =
         std::array::from_fn(|_| Packing::default());
     let mut bodies = Texts::within(MAX_BODIES);
@@ -249,7 +245,7 @@ fn add_operations(recording: &Recording, functions: &mut Names, notes: &mut Vec<
 /// operation. Other entries are delta-encoded: if `step` is the change in the operation's row number since
 /// the previous nonzero entry, the entry is `1 + 2 * abs(step)`, plus 1 if `step` is negative.
 fn add_exchanges(recording: &Recording) -> Vec<u8> {
-    let rows = Rows::of(&recording.history);
+    let requests = Vec::from_iter(recording.history.requests().map(|op| op.index));
     let mut exchanges = recording.exchanges.iter().peekable();
     let (mut column, mut before) = (Packing::default(), 0);
     for message in 0..recording.messages.len() {
@@ -258,40 +254,11 @@ fn add_exchanges(recording: &Recording) -> Vec<u8> {
             column.push(0);
             continue;
         };
-        let row = i64::from(rows.before(operation));
+        let row = requests.partition_point(|index| *index < operation) as i64;
         let step = row - std::mem::replace(&mut before, row);
         column.push(1 + 2 * step.unsigned_abs() + u64::from(step < 0));
     }
     column.end()
-}
-
-/// Maps the index of an invocation in the history to its row in the report's table of operations. The row
-/// number is the number of client invocations before that index.
-struct Rows {
-    /// One `(bitmap, count)` pair for each block of 64 history records. A bit of `bitmap` is set if the
-    /// corresponding record is a client invocation. `count` is the number of client invocations in all
-    /// earlier blocks.
-    blocks: Vec<(u64, u32)>,
-}
-
-impl Rows {
-    fn of(history: &History) -> Rows {
-        let (mut blocks, mut count) = (vec![(0, 0); history.len().div_ceil(64)], 0);
-        for op in history.outlines() {
-            let (bits, before) = &mut blocks[op.index / 64];
-            if op.index % 64 == 0 {
-                *before = count;
-            }
-            *bits |= u64::from(op.is_request()) << (op.index % 64);
-            count += u32::from(op.is_request());
-        }
-        Rows { blocks }
-    }
-
-    fn before(&self, index: usize) -> u32 {
-        let (bits, before) = self.blocks[index / 64];
-        before + (bits & ((1 << (index % 64)) - 1)).count_ones()
-    }
 }
 
 fn outcome_of(kind: Option<Kind>) -> u64 {

@@ -1,9 +1,9 @@
-//! Describes a run as a timeline of client operations, faults, timers and node failures. The HTML report includes the
+//! Describes a run as a timeline of client operations, faults, timeouts and node failures. The HTML report includes the
 //! timeline if the run is short, was replayed from a schedule file or comes from the debugger.
 
 mod segments;
 mod server_log;
-mod timers;
+mod timeouts;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -55,7 +55,7 @@ pub struct Event {
     pub op: Option<usize>,
     /// The ID of the affected message, if the event is a message fault, such as a loss or a delay.
     pub message: Option<MessageId>,
-    /// Whether the event is only background information: a timer, a call's timeout, or a line from a server's
+    /// Whether the event is only background information: a call's timeout, or a line from a server's
     /// log. The timeline indents such events.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_context: bool,
@@ -207,14 +207,14 @@ fn without_long_numbers(text: &str) -> String {
 /// Returns a run's operations and faults in chronological order. If there are too many, a single entry such
 /// as "(12 earlier events …)" replaces the earliest ones. If the run used simulated sockets, the list also
 /// includes selected lines from the servers' logs. Otherwise it
-/// includes the timers and timeouts that matter.
+/// includes the timeouts of calls.
 pub fn events(recording: &Recording) -> Vec<Event> {
     with_context(recording, main_events(recording))
 }
 
 /// Drops the earliest events of a timeline that exceeds `MAX_TIMELINE`. Then adds the context for the
 /// remaining time span: server log lines if the run used simulated sockets, and
-/// otherwise timers and timeouts.
+/// otherwise timeouts.
 fn with_context(recording: &Recording, mut events: Vec<Event>) -> Vec<Event> {
     let omitted = if events.len() > MAX_TIMELINE { events.len() - MAX_TIMELINE + 1 } else { 0 };
     // A few operations stay, because they may make the anomaly.
@@ -226,8 +226,8 @@ fn with_context(recording: &Recording, mut events: Vec<Event>) -> Vec<Event> {
     if recording.messages.has_segments() {
         events.extend(server_log::lines(recording, &period_ns));
     } else {
-        for timer in timers::lines(recording, &events, &period_ns) {
-            // A timer precedes the messages that it sends.
+        for timer in timeouts::lines(recording, &period_ns) {
+            // A timeout precedes the messages that it causes.
             let is_earlier = |event: &Event| {
                 event.time_ns < timer.time_ns || event.time_ns == timer.time_ns && event.message.is_none()
             };
@@ -274,10 +274,8 @@ fn main_events(recording: &Recording) -> Vec<Event> {
     let faults = faults.chain(outcomes.iter().map(|mark| {
         Event::new(since_load(mark.time_ns), &format!("{}: {}", recording.about.nodes[mark.node], mark.label))
     }));
-    let operation = |op: &Op| Event {
-        op: Some(op.index),
-        ..Event::new(op.time_ns, &describe_operation(recording, op))
-    };
+    let operation =
+        |op: &Op| Event { op: Some(op.index), ..Event::new(op.time_ns, &describe_operation(recording, op)) };
     let mut events: Vec<Event> =
         faults.chain(without_retries(recording).into_iter().map(operation)).collect();
     let results: serde_json::Value = serde_json::from_str(&recording.results).unwrap_or_default();

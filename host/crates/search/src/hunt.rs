@@ -2,7 +2,6 @@
 //! from a rare situation. Runs are planned in batches and counted in order, so the same seeds give the same
 //! findings on any number of cores.
 
-mod combinations;
 mod frontier;
 mod order;
 mod reach;
@@ -17,7 +16,6 @@ use rayon::iter::{IntoParallelIterator, ParallelIterator};
 use rustc_hash::FxHashSet;
 use serde::{Deserialize, Serialize};
 
-pub use self::combinations::Combination;
 use self::frontier::Frontier;
 use self::order::Order;
 pub use self::reach::Reach;
@@ -60,8 +58,6 @@ pub struct Hunt<'a> {
     pub tally: Tally,
     /// The known problems for which a smaller counterexample is wanted.
     pub wanted: Vec<Wanted>,
-    /// The combinations of faults that no run has had yet. A resumed hunt starts again with all of them.
-    pub unreached: BTreeSet<Combination>,
     /// The extremes of the runs' outages, delays and clocks. A resumed hunt counts only its own runs.
     pub reach: Reach,
     order: Order,
@@ -157,7 +153,6 @@ struct RunSummary {
     /// Whether the workload's checker and the invariants have come to a verdict.
     is_judged: bool,
     faults: BTreeSet<String>,
-    combinations: Vec<Combination>,
     reach: Reach,
     features: FxHashSet<u64>,
     assertions: Assertions,
@@ -184,7 +179,6 @@ impl<'a> Hunt<'a> {
             cancelled,
             tally,
             wanted,
-            unreached: combinations::possible(runner.test()),
             reach: Reach::default(),
             order,
             frontier,
@@ -296,7 +290,6 @@ impl<'a> Hunt<'a> {
         tally.events += summary.events;
         tally.operations += summary.operations;
         summary.faults.into_iter().for_each(|fault| *tally.faults.entry(fault).or_default() += 1);
-        self.unreached.retain(|combination| !summary.combinations.contains(combination));
         self.reach.add(summary.reach);
         let before = tally.features.len();
         tally.features.extend(summary.features);
@@ -387,7 +380,6 @@ impl RunSummary {
             is_judged: results.aborted.is_none()
                 && results.workload.valid != Valid::Unknown
                 && has_invariants_judged,
-            combinations: combinations::reached(&run.faults),
             faults: run.faults.into_iter().map(|fault| fault.family).collect(),
             features: run.coverage.features,
             assertions: run.assertions,

@@ -27,9 +27,6 @@ pub trait Runner: Sync {
 
     /// Whether the same decisions always give the same run.
     fn is_deterministic(&self) -> bool;
-
-    /// Whether the simulator can start a node's timers before its first message.
-    fn can_start_timers(&self) -> bool;
 }
 
 /// A run and its verdict.

@@ -6,7 +6,6 @@
 pub(crate) mod aim;
 mod drops;
 mod simpler;
-mod variants;
 
 use std::mem;
 use std::sync::Arc;
@@ -35,11 +34,6 @@ const OTHER_SEEDS: u64 = 32;
 /// The most times that a candidate's message faults are retargeted. One pass may not suffice, because each
 /// fault changes the messages that follow it.
 const MAX_AIMS: usize = 4;
-
-/// The shrinker tries random variants of a run with more entries than this, `VARIANTS_PER_ENTRY` for each
-/// entry.
-const LONG_RUN: usize = 12;
-const VARIANTS_PER_ENTRY: usize = 100;
 
 /// A candidate is abandoned as a livelock after this many times the events of the best run, plus
 /// `SPARE_EVENTS`.
@@ -318,10 +312,7 @@ impl<'a> Shrinker<'a> {
             self.shorten();
             while self.take_first(self.best.with_shorter_pause()).is_some() {}
             self.round_times();
-            let is_stuck = self.best.is(&before)
-                && !self.try_variants()
-                && !self.replace_faults()
-                && !self.try_other_seeds();
+            let is_stuck = self.best.is(&before) && !self.replace_faults() && !self.try_other_seeds();
             if is_stuck || (self.is_over)() {
                 break;
             }
@@ -489,29 +480,6 @@ impl<'a> Shrinker<'a> {
             };
             self.take_first(less.into_iter().map(drawn).collect()).is_some()
         })
-    }
-
-    /// Tries random smaller variants of a long run. Returns whether one shows the anomaly.
-    fn try_variants(&mut self) -> bool {
-        let entries = self.best.entries.len();
-        if entries <= LONG_RUN || !self.attempts.are_parallel() {
-            return false;
-        }
-        let fingerprints = self.numbering.fingerprints(&self.best);
-        let can_start_timers = self.runner.can_start_timers();
-        // `Some(None)` ends the search without a result.
-        let variant = |nth: usize| {
-            if (self.is_over)() {
-                return Some(None);
-            }
-            let rng = &mut Seed(entries as u64).stream("variant", nth as u64);
-            let (variant, fingerprints) = self.best.variant(&fingerprints, can_start_timers, rng)?;
-            self.reproduce_with_targets(&variant, &fingerprints).map(Some)
-        };
-        let variants = (0..entries * VARIANTS_PER_ENTRY).into_par_iter().by_uniform_blocks(64);
-        let Some((best, numbering)) = variants.find_map_first(variant).flatten() else { return false };
-        (self.best, self.numbering) = (best, numbering);
-        true
     }
 
     /// Replaces a fault with the message losses that it caused, if the schedule then shrinks to no more

@@ -191,7 +191,7 @@ fn bundle(source: &Source, esbuild: &Found) -> Result<(PathBuf, Places, Inputs)>
     let metafile = scratch.join("_inputs.json");
     command.arg(format!("--metafile={}", metafile.display()));
     let finished = subprocess::capture(command.current_dir(&source.dir), |line| {
-        diagnostics::output(imports::advice(line, &source.dir).as_deref().unwrap_or(line));
+        diagnostics::output(imports::advice(line).as_deref().unwrap_or(line));
     })?;
     ensure!(finished.status.success(), failure(&source.name, &finished.messages));
     let mut inputs = inputs::esbuild::of(&metafile, &source.dir)?;

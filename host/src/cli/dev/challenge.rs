@@ -79,9 +79,8 @@ impl Task for Grading {
     fn print(&self, round: &mut Round<'_>, summary: Summary) -> Result<()> {
         let shown =
             summary.shown_test().map(|(test, is_invalid)| (host_test::Arguments::from(test), is_invalid));
-        let shown = shown.filter(|(test, is_invalid)| {
-            !test.is_real_time() && (*is_invalid || round.has_report())
-        });
+        let shown =
+            shown.filter(|(test, is_invalid)| !test.is_real_time() && (*is_invalid || round.has_report()));
         // Omit the original failure's details if a shrunk run follows, since they would repeat it with different
         // numbers.
         let is_shrunk = shown.as_ref().is_some_and(|(_, is_invalid)| *is_invalid);

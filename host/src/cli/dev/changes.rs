@@ -86,7 +86,7 @@ impl Changes {
             flag_on_signal(signal, 1, &interrupt.is_exiting)?;
             signal_hook::flag::register(signal, interrupt.is_pending.clone())?;
         }
-        let (engine, ending) = (engine(1)?, interrupt.clone());
+        let (engine, ending) = (engine()?, interrupt.clone());
         thread::spawn(move || ending.enforce(engine));
         let here = std::env::current_dir().context("cannot read the working directory")?;
         let (named, built, polled) = Default::default();

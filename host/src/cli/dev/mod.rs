@@ -170,13 +170,8 @@ fn watch(arguments: &Arguments, mut task: impl Task) -> Result<ExitCode> {
         glomers_runtime::sandbox::cache::release();
         let (sources, files) = task.locate(arguments);
         let saved = changes.take(&sources, &files);
-        let mut round = Round {
-            arguments,
-            saved,
-            rounds: &mut rounds,
-            interrupt: &interrupt,
-            changes: &mut changes,
-        };
+        let mut round =
+            Round { arguments, saved, rounds: &mut rounds, interrupt: &interrupt, changes: &mut changes };
         round.run(&task)?;
         if !changes.wait() {
             return Ok(ExitCode::SUCCESS);

@@ -148,7 +148,7 @@ fn an_unresolved_import_gets_its_line_and_a_remedy() {
             ("node:crypto", "crypto.randomUUID()"),
             ("fs/promises", "`disk`"),
             ("@team/rules/limits", "`npm install`"),
-            ("unlisted", "`npm install unlisted`"),
+            ("unlisted", "`npm install`"),
             ("present/absent", "Check the import's path"),
         ] {
             write(&dir, "plugin.js", &format!("\nimport '{path}';"));

@@ -97,8 +97,7 @@ fn the_debugger_injects_the_faults_of_a_machine() {
     with_language("go", |_| {
         let session = Session::new();
         on_counter(&session, 0, "test --node-count 1 --time-limit 3");
-        let script =
-            r#"printf 'go 1\nreset n0\nbit-flip n0\ntruncate n0\n' | "$0" debug store/latest"#;
+        let script = r#"printf 'go 1\nreset n0\nbit-flip n0\ntruncate n0\n' | "$0" debug store/latest"#;
         let mut command = Command::new("sh");
         command.current_dir(session.path()).args(["-c", script, host_executable()]);
         let text = String::from_utf8(output_within(&mut command, PATIENCE).stdout).unwrap();

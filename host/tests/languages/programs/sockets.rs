@@ -88,7 +88,9 @@ fn the_report_hides_segments_and_shows_the_text_of_a_selected_one() {
         on_register(&session, 0, test, "-transport http");
         let mut browser = Browser::open(&session.path().join("store/latest/report.html"));
         assert!(browser.text("#pane-messages").contains("segments hidden"));
-        browser.eval("select({ kind: 'message', id: run.messages.type.indexOf(run.types.indexOf('tcp/data')) })");
+        browser.eval(
+            "select({ kind: 'message', id: run.messages.type.indexOf(run.types.indexOf('tcp/data')) })",
+        );
         assert!(browser.text("#detail").contains("HTTP/1.1"), "{}", browser.text("#detail"));
         assert_eq!(browser.complaints, [""; 0]);
     });

@@ -46,17 +46,14 @@ fn a_failed_start_gets_a_diagnosis_and_its_evidence() {
                 ][..],
             ),
             ("--env MISTAKE=loopback --env CLIENT=eager --nemesis pause --nemesis-interval 0.2", &[loopback]),
-            ("--env MISTAKE=idle", &["nothing listens on n0", "log of client-n0:", "connection refused"]),
-            (
-                "--env MISTAKE=deaf",
-                &["n0:7000 accepts connections, but has answered no request", r#""NEXT\n""#],
-            ),
-            ("--env MISTAKE=hangs-up", &["closes them without an answer"]),
-            ("--env MISTAKE=half-deaf", &[r#"n0:7000 leaves requests unanswered, such as "NEXT\n""#]),
-            ("--env MISTAKE=deaf-at-first", &["does not take that for success"]),
+            ("--env MISTAKE=idle", &["n0, n1: nothing", "log of client-n0:", "connection refused"]),
+            ("--env MISTAKE=deaf", &["n0:7000 sent its client nothing", r#""NEXT\n""#]),
+            ("--env MISTAKE=hangs-up", &["accepted, no reply"]),
+            ("--env MISTAKE=half-deaf", &[r#"to n0:7000: "NEXT\n" from n0:7000: nothing"#]),
+            ("--env MISTAKE=deaf-at-first", &["although n0:7000 sent data"]),
             (
                 "--env MISTAKE=refuses",
-                &["does not take that for success", r#"from n0:7000: "ERR no leader \u{1b}[2J\n""#],
+                &["although n0:7000 sent data", r#"from n0:7000: "ERR no leader \u{1b}[2J\n""#],
             ),
             (
                 "--env MISTAKE=localhost",

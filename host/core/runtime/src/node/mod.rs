@@ -263,7 +263,9 @@ impl<E: Environment> Node<E> {
         loop {
             let with_timers = !self.defers_timers();
             match self.core().calls.pop_due(now_ns, with_timers) {
-                Some(Due::Timer(timer)) if timer <= self.runner.old_timers.newest => self.fire_old_timer(timer),
+                Some(Due::Timer(timer)) if timer <= self.runner.old_timers.newest => {
+                    self.fire_old_timer(timer)
+                }
                 Some(Due::Timer(timer)) => self.deliver(Event::Timer(timer)),
                 Some(Due::Synced(call)) => self.deliver(Event::Synced(call)),
                 Some(Due::TimedOut(call, identity)) => {

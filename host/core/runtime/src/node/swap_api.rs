@@ -2,8 +2,8 @@
 
 use std::task::Poll;
 
-use super::runner::old_timers;
 use super::runner::background::Background;
+use super::runner::old_timers;
 use super::swap::disk::watched::{self, FailedRestart};
 use super::swap::handover::plan::{Accepts, StateEditor};
 use super::swap::handover::variables;

@@ -39,12 +39,8 @@ impl<H: Surroundings + ?Sized> Running<H> {
         let instance = stack::call(has_deep_stack, || pre.instantiate(&mut store));
         match instance.and_then(|instance| find(&instance, &mut store)) {
             Ok(found) => {
-                let running = Running {
-                    store,
-                    limits,
-                    has_deep_stack,
-                    calls_until_heap_check: heap::MIN_EVENTS,
-                };
+                let running =
+                    Running { store, limits, has_deep_stack, calls_until_heap_check: heap::MIN_EVENTS };
                 Ok((running, found))
             }
             Err(error) => {

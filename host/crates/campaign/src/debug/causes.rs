@@ -6,8 +6,8 @@ use glomers_checker::checker::verdict::{Finding, seconds};
 use glomers_checker::checker::{Anomaly, Problem, Valid};
 use glomers_protocol::HOST;
 use glomers_report::findings::{self, counted};
-use glomers_report::why::{Causes, Step};
 use glomers_report::story;
+use glomers_report::why::{Causes, Step};
 use glomers_search::shrink::Candidate;
 use glomers_search::why::necessity::{self, Fault, Necessity};
 use glomers_search::why::replays::Replays;
@@ -15,8 +15,8 @@ use glomers_simulator::journal::Note;
 use glomers_simulator::schedule::Entry;
 use glomers_simulator::{Test, notes_of_entries};
 
-use super::track::Track;
 use super::divergence;
+use super::track::Track;
 use crate::trial::{Keeping, Outcome, Trial};
 
 /// The maximum number of necessary faults that are printed. `why.json` has all of them.
@@ -58,7 +58,10 @@ pub fn find(
             count => format!("the run also fails without its {}", counted(count, "injected fault")),
         };
         let next = format!("  `{HOST} shrink` finds the operations that it needs");
-        Explanation { lines: vec![format!("the bug needs no fault: {reason}"), next], causes: Causes::default() }
+        Explanation {
+            lines: vec![format!("the bug needs no fault: {reason}"), next],
+            causes: Causes::default(),
+        }
     } else {
         explain_faults(trial, keeping, &replays, &necessity, |replay| {
             headline(replay, problem).filter(|found| Some(found) != headline(outcome, problem).as_ref())
@@ -180,4 +183,3 @@ fn describe_fault(failing: &Candidate, track: &Track, notes: &[Option<Note>], fa
         (_, None) => at_start("a schedule entry whose message or write was not recorded".to_owned()),
     }
 }
-

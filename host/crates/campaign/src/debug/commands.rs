@@ -49,12 +49,6 @@ impl Session {
 
     /// Executes one command. Returns a one-line error if the command is invalid or cannot be carried out.
     pub fn obey(&mut self, line: &str) -> Result<Reply> {
-        let reply = self.reply(line);
-        self.work.begin();
-        reply
-    }
-
-    fn reply(&mut self, line: &str) -> Result<Reply> {
         let (verb, rest) = split_word(line);
         let words: Vec<&str> = rest.split_whitespace().collect();
         Ok(match (verb, &words[..]) {
@@ -136,7 +130,9 @@ impl Session {
     fn search(&mut self, text: &str, is_forth: bool) -> Result<Vec<String>> {
         let stop = self.read(text)?;
         let search = if is_forth { next } else { previous };
-        match search(self.track(), self.place, &[&stop], &self.work).map_err(|error| anyhow!(error))? {
+        match search(self.track(), self.place, &[&stop], &self.is_cancelled)
+            .map_err(|error| anyhow!(error))?
+        {
             Some((place, _)) => self.place = place,
             None if matches!(stop, Stop::Event) && !is_forth => self.place = 0,
             None => {
@@ -154,7 +150,8 @@ impl Session {
         let search = if is_forth { next } else { previous };
         let found = match stops.is_empty() {
             true => None,
-            false => search(self.track(), self.place, &stops, &self.work).map_err(|error| anyhow!(error))?,
+            false => search(self.track(), self.place, &stops, &self.is_cancelled)
+                .map_err(|error| anyhow!(error))?,
         };
         let Some((place, breakpoint)) = found else {
             self.place = if is_forth { self.track().turns().len() } else { 0 };

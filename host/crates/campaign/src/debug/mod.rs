@@ -17,11 +17,12 @@ pub mod terminal;
 pub mod track;
 mod what_if;
 mod why;
-mod work;
 
 use std::fs::File;
 use std::io::{BufWriter, Write};
 use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
 
 use anyhow::{Context, Result, anyhow, ensure};
@@ -32,10 +33,11 @@ use glomers_simulator::schedule::Names;
 use self::stop::Stop;
 use self::track::Track;
 use self::what_if::WhatIf;
-use self::work::Work;
 use crate::trial::rerun::RecordedRun;
 use crate::trial::scenario::{self, Header};
 use crate::trial::{Keeping, Trial};
+
+const CANCELLED: &str = "cancelled; the position is unchanged";
 
 /// A debugging session: a recorded run, its branches, and the user's current position.
 pub struct Session {
@@ -49,8 +51,8 @@ pub struct Session {
     /// The current position: the number of events of the current branch that have already happened.
     place: usize,
     breakpoints: Vec<(String, Stop)>,
-    /// The progress of the running command, and the flag that cancels it.
-    pub work: Work,
+    /// Setting this flag cancels the running command.
+    pub is_cancelled: Arc<AtomicBool>,
 }
 
 /// A recorded run, and the change that produced it from its parent branch.
@@ -77,9 +79,9 @@ pub fn open(trial: Trial, keeping: Keeping, command: String, schedule: Option<&P
         "a run of native processes cannot be debugged, because it is not deterministic; use \
              --plugin or --program"
     );
-    let (branches, breakpoints) = (Vec::new(), Vec::new());
-    let work = Work::default();
-    let mut session = Session { trial, keeping, command, branches, current: 0, place: 0, breakpoints, work };
+    let (branches, breakpoints, is_cancelled) = Default::default();
+    let mut session =
+        Session { trial, keeping, command, branches, current: 0, place: 0, breakpoints, is_cancelled };
     let original = session.run(&session.trial.test, String::new(), schedule)?;
     session.branches.push(original);
     Ok(session)
@@ -98,12 +100,10 @@ impl Session {
     }
 
     fn run(&self, test: &Test, change: String, schedule: Option<&Path>) -> Result<Branch> {
-        let test = Test { given_up: self.work.stop().clone(), ..test.clone() };
+        let test = Test { given_up: self.is_cancelled.clone(), ..test.clone() };
         let RecordedRun { outcome, side_effect, difference, .. } =
-            self.trial.run_recorded(&test, schedule, &mut |progress| {
-                self.work.goes_on(progress.time_ns, test.time_limit_ns);
-            });
-        ensure!(!self.work.stop().load(Relaxed), self.work.told());
+            self.trial.run_recorded(&test, schedule, &mut |_| {});
+        ensure!(!self.is_cancelled.load(Relaxed), CANCELLED);
         let omits_states = side_effect.is_some();
         let omitted = side_effect.map(|why| format!("this run is shown without node states: {why}"));
         let warnings = difference.into_iter().chain(omitted).collect();

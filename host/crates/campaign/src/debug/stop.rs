@@ -2,14 +2,16 @@
 //! one.
 
 use std::ops::Range;
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 
 use glomers_simulator::inspection::condition::{Condition, Seen};
 use glomers_simulator::inspection::turns::{Cause, Turn};
 use serde_json::Value;
 
+use super::CANCELLED;
 use super::states::{States, advance};
 use super::track::{MarkKind, Track};
-use super::work::Work;
 
 /// A condition that selects the events at which the debugger stops.
 #[derive(Debug)]
@@ -96,9 +98,9 @@ pub fn next(
     track: &Track,
     from: usize,
     stops: &[&Stop],
-    work: &Work,
+    is_cancelled: &AtomicBool,
 ) -> Result<Option<(usize, usize)>, String> {
-    let mut search = Search::new(track, stops, work, track.turns().len() - from);
+    let mut search = Search::new(track, stops, is_cancelled);
     let found = search.find(from..track.turns().len(), |_| true);
     found.map_or_else(|| search.nothing_found(), |found| Ok(Some(found)))
 }
@@ -108,9 +110,9 @@ pub fn previous(
     track: &Track,
     from: usize,
     stops: &[&Stop],
-    work: &Work,
+    is_cancelled: &AtomicBool,
 ) -> Result<Option<(usize, usize)>, String> {
-    let mut search = Search::new(track, stops, work, from);
+    let mut search = Search::new(track, stops, is_cancelled);
     // Skip the event that led to the current position, so that the search does not match it again.
     for piece in track.pieces_before(from.saturating_sub(1)) {
         let mut last = None;
@@ -118,7 +120,7 @@ pub fn previous(
             last = Some(found);
             false
         });
-        if search.is_stopped {
+        if is_cancelled.load(Relaxed) {
             break;
         }
         if last.is_some() {
@@ -137,26 +139,13 @@ struct Search<'a> {
     /// case `is_decided` is false.
     undecided: Option<String>,
     is_decided: bool,
-    work: &'a Work,
-    /// The number of events scanned so far, and the total number to scan.
-    looked_at: [usize; 2],
-    is_stopped: bool,
+    is_cancelled: &'a AtomicBool,
 }
 
 impl<'a> Search<'a> {
-    fn new(track: &'a Track, stops: &'a [&'a Stop], work: &'a Work, events: usize) -> Search<'a> {
+    fn new(track: &'a Track, stops: &'a [&'a Stop], is_cancelled: &'a AtomicBool) -> Search<'a> {
         let needs_states = stops.iter().any(|stop| stop.needs_states());
-        let (undecided, looked_at) = (None, [0, events]);
-        Search {
-            track,
-            stops,
-            needs_states,
-            undecided,
-            is_decided: false,
-            work,
-            looked_at,
-            is_stopped: false,
-        }
+        Search { track, stops, needs_states, undecided: None, is_decided: false, is_cancelled }
     }
 
     /// Scans the events in `piece`, and calls `is_enough` with the position and stop index of each match.
@@ -171,12 +160,9 @@ impl<'a> Search<'a> {
         let mut held: Vec<bool> =
             self.stops.iter().map(|stop| self.holds(stop, &seen, piece.start)).collect();
         for turn in piece {
-            let [done, all] = &mut self.looked_at;
-            if !self.work.goes_on(*done as u64, *all as u64) {
-                self.is_stopped = true;
+            if self.is_cancelled.load(Relaxed) {
                 return None;
             }
-            *done += 1;
             let event = &self.track.turns()[turn];
             let before: Vec<_> = self.stops.iter().map(|stop| stop.field_before(event, &states)).collect();
             if self.needs_states && event.change.is_some() {
@@ -248,7 +234,7 @@ impl<'a> Search<'a> {
 
     fn nothing_found(&mut self) -> Result<Option<(usize, usize)>, String> {
         match self.undecided.take() {
-            _ if self.is_stopped => Err(self.work.told()),
+            _ if self.is_cancelled.load(Relaxed) => Err(CANCELLED.to_owned()),
             Some(reason) if !self.is_decided => Err(reason),
             _ => Ok(None),
         }

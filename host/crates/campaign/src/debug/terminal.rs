@@ -2,6 +2,7 @@
 //! that the output reads as a transcript.
 
 use std::io::{self, BufRead, BufReader, IsTerminal, Write};
+use std::sync::atomic::Ordering::Relaxed;
 
 use glomers_checker::input::decoded;
 use glomers_protocol::excerpt;
@@ -31,14 +32,17 @@ pub fn talk(
         }
         let Some(mut line) = lines.next().transpose()? else { return Ok(is_done) };
         // Discard a Ctrl-C that was pressed at the prompt, so that it does not cancel this command.
-        session.work.begin();
+        session.is_cancelled.store(false, Relaxed);
         match is_terminal {
             // An empty line repeats the previous command, which makes stepping easier.
             true if line.trim().is_empty() => line.clone_from(&before),
             true => {}
             false => tell(&[format!("> {line}")])?,
         }
-        match obey(session, &line) {
+        let reply = obey(session, &line);
+        // A second Ctrl-C exits only while the flag is set.
+        session.is_cancelled.store(false, Relaxed);
+        match reply {
             Ok(reply) if reply.is_over => return Ok(is_done),
             Ok(reply) => tell(&reply.lines)?,
             Err(error) => {

@@ -8,7 +8,6 @@ use serde_json::Value;
 
 use super::stop::{Field, Stop, previous};
 use super::track::Track;
-use super::work::Work;
 
 /// The last change of a state field, and the causes of that change.
 pub struct Reason {
@@ -36,7 +35,7 @@ pub enum Link {
 pub fn why(track: &Track, place: usize, node: usize, field: &Field) -> Option<Reason> {
     let stop = Stop::Change(field.clone(), Some(node));
     // Search from `place + 1`, because `previous` excludes the position at which it starts.
-    let (changed, _) = previous(track, place + 1, &[&stop], &Work::default()).ok()??;
+    let (changed, _) = previous(track, place + 1, &[&stop], &false.into()).ok()??;
     let value = |place| field.of(track.state(place, node).as_deref()).cloned();
     Some(Reason { before: value(changed - 1), now: value(changed), links: links(track, changed - 1) })
 }

@@ -10,8 +10,8 @@ use glomers_protocol::{excerpt, is_client};
 use glomers_report::findings::counted;
 use glomers_simulator::journal::Happening;
 use glomers_simulator::results::{Hop, late_replies, slowest_path};
-use glomers_simulator::{Run, Test};
 use glomers_simulator::workload::Descriptor;
+use glomers_simulator::{Run, Test};
 
 use super::{Figure, Target};
 use crate::trial::Outcome;
@@ -67,7 +67,8 @@ fn counts(run: &Run) -> Vec<String> {
     let per_op = |sent: usize| sent as f64 / operations.max(1) as f64;
     let (all, operations) = (counted(sent, "message"), counted(operations, "operation"));
     let total = format!("servers sent each other {all} for {operations}, {:.2} per operation:", per_op(sent));
-    let line = |(kind, sent): (String, _)| format!("- {}: {sent} ({:.2} per operation)", name(&kind), per_op(sent));
+    let line =
+        |(kind, sent): (String, _)| format!("- {}: {sent} ({:.2} per operation)", name(&kind), per_op(sent));
     [total].into_iter().chain(types.into_iter().map(line)).collect()
 }
 

@@ -12,7 +12,10 @@ use crate::trial::Outcome;
 pub fn help(targets: &[Target], test: &Test, Outcome { run, results, .. }: &Outcome) -> String {
     let is_missed = |it: &&Target| it.is_missed(results) && it.figure.of(results).is_finite();
     let missed = Vec::from_iter(in_force(targets).filter(is_missed).map(|it| it.figure));
-    let usual = remedy(&missed, Descriptor::named(test.workload.name()).is_some_and(|it| it.spread_request.is_some()));
+    let usual = remedy(
+        &missed,
+        Descriptor::named(test.workload.name()).is_some_and(|it| it.spread_request.is_some()),
+    );
     labelled(usual.map(|usual| late_replies(run).and_then(|it| it.remedy()).unwrap_or(usual.to_owned())))
 }
 

@@ -26,7 +26,8 @@ pub fn engine() -> Result<&'static Sandbox> {
 
 /// Compiles a plugin that was read from `path`.
 pub fn plugin(path: &Path, wasm: &[u8]) -> Result<Plugin> {
-    Plugin::load(engine()?, &Cache::for_user(), wasm).with_context(|| format!("cannot use {}", path.display()))
+    Plugin::load(engine()?, &Cache::for_user(), wasm)
+        .with_context(|| format!("cannot use {}", path.display()))
 }
 
 /// Like [`plugin`], but a large plugin that was built with the fast draft profile starts on unoptimized

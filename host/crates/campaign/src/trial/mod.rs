@@ -113,8 +113,4 @@ impl Runner for Trial {
     fn is_deterministic(&self) -> bool {
         self.subject.is_deterministic()
     }
-
-    fn can_start_timers(&self) -> bool {
-        self.subject.capabilities().node_state
-    }
 }

@@ -169,3 +169,23 @@ fn is_skipped(directory: &Path) -> bool {
         || SKIPPED.contains(&&*name)
         || directory.is_symlink()
 }
+
+/// Whether a directory holds the source of a node plugin. Ordinary projects have `go.mod` and `Cargo.toml`
+/// too, and a workload is not a node.
+pub(super) fn is_plugin(directory: &Path) -> bool {
+    let Some(language) = Language::marked(directory).filter(|_| glomers_toolchains::is_plugin(directory))
+    else {
+        return false;
+    };
+    let marker = language
+        .markers
+        .iter()
+        .find_map(|name| fs::read_to_string(directory.join(name)).ok())
+        .unwrap_or_default();
+    let is_node = match language.name {
+        "rust" => marker.contains("guest-sdk") && !marker.contains("\"workload\""),
+        "go" => !program::is_program(directory),
+        _ => marker.contains("glomers"),
+    };
+    is_node && !directory.join("workload.py").exists()
+}

@@ -8,11 +8,6 @@ const FILES_PER_NODE: u64 = 8;
 /// The file descriptors reserved for the rest of the host.
 const RESERVED_FILES: u64 = 128;
 
-/// The number of nodes that fit within the hard limit on open files, or `None` if there is no limit.
-pub fn most_nodes() -> Option<u64> {
-    getrlimit(Resource::Nofile).maximum.map(|files| files.saturating_sub(RESERVED_FILES) / FILES_PER_NODE)
-}
-
 /// Raises the soft limit on open files, often 1024 by default, to suffice for `nodes` nodes. It raises the
 /// limit no further, because nodes inherit it, and some programs iterate over every possible descriptor.
 pub(super) fn allow(nodes: u64) {

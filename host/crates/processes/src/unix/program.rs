@@ -1,11 +1,10 @@
 //! The program that nodes run, and a check that the system can execute it. The check runs before any node
 //! starts, because the operating system's errors name neither the cause nor the fix.
 
-use std::ffi::{OsStr, OsString};
+use std::ffi::OsString;
 use std::fmt;
 use std::fs::{self, File};
 use std::io::{self, Read};
-use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
@@ -13,9 +12,6 @@ use rustix::fs::{Access, access};
 
 /// The number of bytes that are read to find a file's `#!` line.
 const HEAD: u64 = 4096;
-
-/// The maximum nesting of interpreters that are scripts themselves (`execve(2)`).
-const MAX_DEPTH: usize = 4;
 
 /// How nodes are started.
 #[derive(Clone, Debug)]
@@ -64,12 +60,6 @@ enum Reason {
     ByteOrderMark,
     /// This word of the `#!` line contains a carriage return.
     CarriageReturn(String),
-    /// The interpreter in the `#!` line cannot be run.
-    Interpreter(Box<CannotRun>),
-    /// The program that the `#!` line passes to `env` is not in `PATH`.
-    NotInPath(String),
-    /// The `#!` line passes these words to `env` as a single argument.
-    OneWord(String),
     WebAssembly,
 }
 
@@ -83,7 +73,7 @@ impl Program {
 
     /// Checks that the system can execute the program, without running it.
     pub fn check(&self) -> Result<(), CannotRun> {
-        check(&self.file, 0)
+        check(&self.file)
     }
 
     /// Returns a warning about the file's format, which may explain why a node failed.
@@ -95,7 +85,9 @@ impl Program {
                 Some(format!("the first line of {file} has a Windows line ending (CRLF)"))
             }
             Some(_) => None,
-            None if head.contains(&0) => is_foreign(&head).then(|| format!("{file} is not an executable for this system; rebuild it")),
+            None if head.contains(&0) => {
+                is_foreign(&head).then(|| format!("{file} is not an executable for this system; rebuild it"))
+            }
             None => Some(format!("{file} does not start with #!, so it was run by /bin/sh")),
         }
     }
@@ -106,14 +98,18 @@ impl Program {
             Err(reason) => reason.to_string(),
             Ok(()) => {
                 let is_for_files = error.raw_os_error() == Some(rustix::io::Errno::MFILE.raw_os_error());
-                let remedy = if is_for_files { "raise the limit with `ulimit -n`" } else { "check that it was built for this system" };
+                let remedy = if is_for_files {
+                    "raise the limit with `ulimit -n`"
+                } else {
+                    "check that its interpreter exists, and that it was built for this system"
+                };
                 format!("cannot run {}: {error}; {remedy}", self.file.display())
             }
         }
     }
 }
 
-fn check(file: &Path, depth: usize) -> Result<(), CannotRun> {
+fn check(file: &Path) -> Result<(), CannotRun> {
     let cannot = |why| Err(CannotRun { file: file.to_owned(), why });
     let Ok(metadata) = fs::metadata(file) else { return cannot(Reason::Missing) };
     if metadata.is_dir() {
@@ -137,19 +133,21 @@ fn check(file: &Path, depth: usize) -> Result<(), CannotRun> {
     if head.starts_with(b"\xef\xbb\xbf#!") {
         return cannot(Reason::ByteOrderMark);
     }
-    match first_line(&head) {
-        Some(line) => match check_interpreter(line, depth) {
-            Err(why) => cannot(why),
-            Ok(()) => Ok(()),
-        },
-        None if head.starts_with(b"\0asm") => cannot(Reason::WebAssembly),
-        None => Ok(()),
+    if head.starts_with(b"\0asm") {
+        return cannot(Reason::WebAssembly);
+    }
+    // An interpreter may tolerate a carriage return in its arguments, but none is found with one in its name.
+    let line = String::from_utf8_lossy(first_line(&head).unwrap_or_default());
+    match line.split(' ').find(|word| !word.is_empty() && !word.ends_with("/env")) {
+        Some(word) if word.ends_with('\r') => cannot(Reason::CarriageReturn(word.to_owned())),
+        _ => Ok(()),
     }
 }
 
 /// Whether a binary file lacks the magic number or the machine of this executable's ELF header (elf(5)).
 fn is_foreign(start: &[u8]) -> bool {
-    let differs = |own: Vec<u8>| [0..4, 18..20].into_iter().any(|field| own.get(field.clone()) != start.get(field));
+    let differs =
+        |own: Vec<u8>| [0..4, 18..20].into_iter().any(|field| own.get(field.clone()) != start.get(field));
     head(Path::new("/proc/self/exe")).is_some_and(differs)
 }
 
@@ -164,73 +162,9 @@ fn first_line(head: &[u8]) -> Option<&[u8]> {
     head.strip_prefix(b"#!")?.split(|&byte| byte == b'\n').next()
 }
 
-/// Checks the interpreter of a `#!` line and, if that is `env`, the program that `env` runs.
-fn check_interpreter(line: &[u8], depth: usize) -> Result<(), Reason> {
-    let is_blank = |byte: &u8| matches!(byte, b' ' | b'\t');
-    let begin = line.iter().position(|byte| !is_blank(byte)).unwrap_or(line.len());
-    let line = &line[begin..];
-    let end = line.iter().position(is_blank).unwrap_or(line.len());
-    let (name, argument) = (&line[..end], line[end..].trim_ascii_start());
-    if name.is_empty() {
-        return Ok(()); // The system falls back to /bin/sh.
-    }
-    if depth >= MAX_DEPTH {
-        return Ok(()); // Leave any error to the operating system.
-    }
-    // Relative paths resolve against the nodes' working directory.
-    let interpreter = std::env::temp_dir().join(OsStr::from_bytes(name));
-    if let Err(reason) = check(&interpreter, depth + 1) {
-        return Err(if name.contains(&b'\r') {
-            Reason::CarriageReturn(lossy(name))
-        } else {
-            Reason::Interpreter(Box::new(reason))
-        });
-    }
-    if interpreter.file_name() == Some(OsStr::new("env")) { check_env(&lossy(argument)) } else { Ok(()) }
-}
-
-/// Checks that `env` can find its program. Linux passes the rest of the `#!` line as a single argument.
-fn check_env(argument: &str) -> Result<(), Reason> {
-    let word = argument.trim_end_matches([' ', '\t']);
-    if word.is_empty() {
-        return Ok(());
-    }
-    let split = word.strip_prefix("-S").or_else(|| word.strip_prefix("--split-string="));
-    let program = match split {
-        // Quotes, escapes and variables are left for env to interpret.
-        Some(words) if words.contains(['\'', '"', '\\', '$']) => return Ok(()),
-        Some(words) => {
-            let is_program = |word: &&str| !word.starts_with('-') && !word.contains('=');
-            let mut words = words.split([' ', '\t']).filter(|word| !word.is_empty());
-            match words.next() {
-                Some(first) if is_program(&first) => first,
-                _ => return Ok(()),
-            }
-        }
-        None if word.starts_with('-') => return Ok(()),
-        // macOS splits the line into words, so `env` may also get assignments.
-        None if cfg!(target_os = "macos") => return check_env(&format!("-S {word}")),
-        None => word,
-    };
-    if in_path(program).is_some() {
-        return Ok(());
-    }
-    Err(if program.contains('\r') {
-        Reason::CarriageReturn(program.to_owned())
-    } else if cfg!(target_os = "linux") && program.contains([' ', '\t']) {
-        Reason::OneWord(program.to_owned())
-    } else {
-        Reason::NotInPath(program.to_owned())
-    })
-}
-
 /// Looks up an executable in `PATH`. A name with a slash is resolved against the nodes' working directory.
 pub fn in_path(name: &str) -> Option<PathBuf> {
     which::which_in(name, std::env::var_os("PATH"), std::env::temp_dir()).ok()
-}
-
-fn lossy(bytes: &[u8]) -> String {
-    String::from_utf8_lossy(bytes).into_owned()
 }
 
 impl fmt::Display for CannotRun {
@@ -270,24 +204,6 @@ impl fmt::Display for CannotRun {
                     f,
                     "it has Windows line endings (CRLF), so the system looks for `{word}\\r`; convert it \
                      to Unix line endings, for example with: {editor} 's/\\r$//' {file}"
-                )
-            }
-            Reason::Interpreter(reason) => match reason.why {
-                Reason::Missing => write!(
-                    f,
-                    "the interpreter in its #! line, {}, does not exist; install it or change that line",
-                    reason.file.display()
-                ),
-                _ => write!(f, "the interpreter in its #! line is unusable: {reason}"),
-            },
-            Reason::NotInPath(program) => {
-                write!(f, "its #! line runs {program}, which is not in PATH; install it or change that line")
-            }
-            Reason::OneWord(words) => {
-                write!(
-                    f,
-                    "its #! line passes `{words}` to env as a single program name; change it to: \
-                     #!/usr/bin/env -S {words}"
                 )
             }
         }

@@ -94,7 +94,6 @@ fn a_timeline_collapses_repetitions_and_quotes_only_notable_log_lines() {
     let expected = [
         "0.500 s  kill of the process of n1, restart at 0.650 s; unsynced writes survive",
         r"0.650 s    n1 logs: [WRN] 3 entries are missing\u{1b}[2J (1 more like it)",
-        "0.800 s    n1 logs: info: elected leader",
     ];
     assert_eq!(story::of(&recording(outage(1000), log)), expected);
     assert_eq!(
@@ -106,7 +105,7 @@ fn a_timeline_collapses_repetitions_and_quotes_only_notable_log_lines() {
 
 #[test]
 fn log_lines_of_one_instant_keep_their_order() {
-    let texts = ["voted", "became leader", "error: the peer is gone"];
+    let texts = ["warn: voted", "warn: became leader", "error: the peer is gone"];
     let log = texts.map(|text| format!("0.650 s n1 INFO stderr: {text}\n")).concat();
     let story = story::of(&recording(outage(1000), &log));
     let logged: Vec<_> = story.iter().filter_map(|line| Some(line.split_once("logs: ")?.1)).collect();

@@ -1,8 +1,6 @@
-//! Selects the server log lines to show in a run's timeline, without assuming a log format. A line is
-//! selected if it reports a problem, or if it differs from the lines logged during startup. This hides the
-//! routine messages that a server repeats when it restarts.
+//! Selects the warnings and errors of servers' logs for a run's timeline, without assuming a log format.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 use glomers_protocol::excerpt;
@@ -30,38 +28,27 @@ struct Group {
     count: usize,
 }
 
-/// Returns the most relevant log lines in a period. Similar lines are merged into one event with a count.
+/// Returns the problems in a period that follow a fault most closely. Similar lines share one event.
 pub(super) fn lines(recording: &Recording, period_ns: &RangeInclusive<u64>) -> Vec<Event> {
-    let (mut startup_shapes, mut groups) = (BTreeSet::new(), BTreeMap::<String, Group>::new());
+    let mut groups = BTreeMap::<String, Group>::new();
     let logs = recording.about.nodes.iter().zip(&recording.logs);
     for (position, entry) in logs.flat_map(|(node, log)| log.entries(node)).enumerate() {
         let Entry::Line(line) = entry else { continue };
-        match u64::try_from(line.time_ns) {
-            Err(_) => _ = startup_shapes.insert(shape(&line.text)),
-            Ok(time_ns) if period_ns.contains(&time_ns) => {
-                let new = || Group { first: (*line).clone(), time_ns, position, count: 0 };
-                let group = groups.entry(shape(&line.text)).or_insert_with(new);
-                if time_ns < group.time_ns {
-                    *group = Group { count: group.count, ..new() };
-                }
-                group.count += 1;
-            }
-            Ok(_) => {}
+        let time_ns = u64::try_from(line.time_ns).ok().filter(|it| period_ns.contains(it));
+        let Some(time_ns) = time_ns.filter(|_| severity(&line).is_some()) else { continue };
+        let new = || Group { first: (*line).clone(), time_ns, position, count: 0 };
+        let group = groups.entry(shape(&line.text)).or_insert_with(new);
+        if time_ns < group.time_ns {
+            *group = Group { count: group.count, ..new() };
         }
+        group.count += 1;
     }
-    let ranked = groups.into_iter().filter_map(|(shape, group)| {
-        let is_problem = severity(&group.first).is_some();
-        let is_new = !shape.is_empty() && !startup_shapes.contains(&shape);
-        let rank = (!is_new, !is_problem, since_fault_ns(recording, group.time_ns));
-        (is_new || is_problem).then_some((rank, group))
-    });
-    let mut ranked: Vec<_> = ranked.collect();
-    ranked.sort_by_key(|(rank, _)| *rank);
-    ranked.truncate(MAX_LINES);
-    // Put the selected lines back in their original order. The caller's later sort by time is stable, so
-    // lines with the same timestamp stay in this order.
-    ranked.sort_by_key(|(_, group)| group.position);
-    ranked.into_iter().map(|(_, group)| group.event()).collect()
+    let mut groups: Vec<_> = groups.into_values().collect();
+    groups.sort_by_key(|group| since_fault_ns(recording, group.time_ns));
+    groups.truncate(MAX_LINES);
+    // The caller's sort by time is stable, so lines with the same timestamp keep the order of the logs.
+    groups.sort_by_key(|group| group.position);
+    groups.iter().map(Group::event).collect()
 }
 
 impl Group {

@@ -27,9 +27,6 @@ const UNCAUGHT: &[&str] = &[
     "exception was never retrieved",
     "exception in thread",
     "exception in callback",
-    "terminated with exception",
-    "raised an exception",
-    " terminating",
 ];
 
 /// Phrases that identify an uncaught exception even without a class or a stack, if a message follows.
@@ -168,7 +165,7 @@ type Lines<'a> = [Cow<'a, str>];
 
 /// Tries each runtime's format on the log from line `at`, and returns the first exception that parses.
 fn parse(lines: &Lines<'_>, at: usize) -> Option<Parsed> {
-    let formats = [python, rust, goroutine, go_library, ruby, elixir, stack, single_line];
+    let formats = [python, rust, goroutine, go_library, stack, single_line];
     formats.into_iter().find_map(|format| format(lines, at))
 }
 
@@ -267,34 +264,6 @@ fn go_library(lines: &Lines<'_>, at: usize) -> Option<Parsed> {
         }
     };
     Some(Parsed { reason, frames: Vec::new(), is_uncaught: false, end })
-}
-
-/// Parses a Ruby exception: `FILE:LINE:in 'METHOD': MESSAGE (CLASS)`, then the callers.
-fn ruby(lines: &Lines<'_>, at: usize) -> Option<Parsed> {
-    let line = lines[at].strip_suffix(')')?;
-    let (place, message) =
-        line.split_once("': ").filter(|(place, _)| head(place).contains(".rb:") && place.contains(":in "))?;
-    let (message, class) = message.rsplit_once(" (")?;
-    let callers = lines[at + 1..].iter().map_while(|line| line.strip_prefix("\tfrom ")).map(str::to_owned);
-    let frames: Vec<String> = [format!("{place}'")].into_iter().chain(callers).collect();
-    Some(Parsed { reason: format!("{class}: {message}"), end: at + frames.len(), frames, is_uncaught: false })
-}
-
-/// Parses an Elixir exception: `** (CLASS) MESSAGE`, then indented frames.
-fn elixir(lines: &Lines<'_>, at: usize) -> Option<Parsed> {
-    let (class, message) = lines[at].strip_prefix("** (")?.split_once(") ")?;
-    let below: Vec<&str> =
-        lines[at + 1..].iter().take_while(|line| is_indented(line)).map(|line| line.trim()).collect();
-    let is_frame = |line: &&&str| [".ex:", ".exs:", ".erl:"].iter().any(|file| line.contains(file));
-    // An exit gives its reason on a line of its own.
-    let exit = below.iter().find_map(|line| line.strip_prefix("** (EXIT)")).unwrap_or_default();
-    let frames = below.iter().filter(is_frame).map(|line| (*line).to_owned()).collect();
-    Some(Parsed {
-        reason: format!("{class}: {message}{exit}"),
-        frames,
-        is_uncaught: false,
-        end: at + 1 + below.len(),
-    })
 }
 
 /// Parses a JavaScript, JVM or .NET exception: the class and the message, then lines that start with `at`.

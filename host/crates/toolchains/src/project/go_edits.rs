@@ -19,7 +19,9 @@ pub(super) fn remaining(source: &NodeSource, directory: &Path) -> Vec<String> {
     let code: Vec<_> = source.files.iter().map(|file| Code { file, tokens: tokens(&file.text) }).collect();
     let mut edits: Vec<_> = code.iter().flat_map(|code| imports(code, source, directory)).collect();
     let find = |words: &[&str]| {
-        let in_file = |code: &Code<'_>| Some(position(code.file, code.tokens.windows(words.len()).find(|it| *it == words)?[0]));
+        let in_file = |code: &Code<'_>| {
+            Some(position(code.file, code.tokens.windows(words.len()).find(|it| *it == words)?[0]))
+        };
         code.iter().find_map(in_file)
     };
     let Some(main) = find(&["func", "main"]) else { return edits };
@@ -35,7 +37,9 @@ pub(super) fn remaining(source: &NodeSource, directory: &Path) -> Vec<String> {
         ));
     }
     if !source.mentions("OnStart") && find(&["go"]).or_else(|| find(&[".", "Go", "("])).is_some() {
-        edits.push(format!("{run}: start background goroutines in the node's OnStart(func() {{ ... }}), before Run"));
+        edits.push(format!(
+            "{run}: start background goroutines in the node's OnStart(func() {{ ... }}), before Run"
+        ));
     }
     edits
 }

@@ -97,13 +97,6 @@ fn other_runtimes() {
     let dotnet = "Unhandled exception. System.AggregateException: One or more errors occurred.\n \
                   ---> System.NullReferenceException: not set\n   at Node.Gossip() in /Node.cs:line 7\n   --- End of inner exception ---\n   at Main()";
     finds(dotnet, Uncaught, "System.NullReferenceException: not set", "Node.Gossip() in /Node.cs:line 7");
-    let elixir = "\u{1b}[31m\n12:00:00.1 [error] GenServer Gossip terminating\n** (KeyError) key :n1 not found in: %{}\n    \
-                  (app 0.1.0) lib/gossip.ex:12: Gossip.handle_info/2\nLast message: :tick\n\u{1b}[0m";
-    let place = "(app 0.1.0) lib/gossip.ex:12: Gossip.handle_info/2";
-    finds(elixir, Uncaught, "KeyError: key :n1 not found in: %{}", place);
-    let ruby = "#<Thread:0x1 node.rb:3 run> terminated with exception (report_on_exception is true):\n\
-                node.rb:5:in `gossip': undefined method `each' for nil (NoMethodError)\n\tfrom node.rb:4:in `loop'";
-    finds(ruby, Uncaught, "NoMethodError: undefined method `each' for nil", "node.rb:5:in `gossip'");
 }
 
 #[test]

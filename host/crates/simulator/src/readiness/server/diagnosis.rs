@@ -4,7 +4,7 @@ use glomers_protocol::quote;
 use glomers_traffic::segment::client_of;
 
 use super::Facts;
-use super::evidence::{excerpt_of, listed};
+use super::evidence::listed;
 use super::routes::Route;
 use crate::Crash;
 use crate::log::Line;
@@ -15,14 +15,8 @@ use crate::outcome::Limitation;
 const LOCALHOST_PEERS: &str = "Each node has a machine of its own, so pass the other nodes' names, as with \
      {peers}. Clusters that hard-code localhost ports are out of scope";
 
-/// The advice for a server whose replies arrive after its client has timed out.
-const SLOW_SERVER: &str = "If the server is only slow, raise the client's `timeout`";
-
 /// Words with which flag parsers reject a command line.
 const COMPLAINTS: [&str; 7] = ["flag", "error", "invalid", "unknown", "required", "missing", "must"];
-
-/// How many of a route's last requests show whether the server still fails to answer.
-const RECENT_EXCHANGES: usize = 6;
 
 pub(super) struct Diagnosis {
     pub text: String,
@@ -35,7 +29,6 @@ pub(super) fn of(facts: &Facts<'_>, node: usize, crash: Option<&Crash>) -> Diagn
     let (name, client) = (&facts.nodes[node], client_of(&facts.nodes[node]));
     let mut own: Vec<&Route> = facts.routes.iter().filter(|route| route.from == client).collect();
     own.sort_by_key(|route| (!route.has_replies(), route.to != *name));
-    let is_reached = own.iter().any(|route| !route.is_unreached());
     // A lone datagram needs no reply, so only TCP shows that a peer is unreachable.
     let between_peers = facts.routes.iter().filter(|route| !route.is_from_client() && !route.is_udp);
     let failing: Vec<&Route> = own
@@ -51,18 +44,15 @@ pub(super) fn of(facts: &Facts<'_>, node: usize, crash: Option<&Crash>) -> Diagn
     if let Some(text) = loopback.or_else(|| settled.find_map(|route| wrong_port(facts, route))) {
         return Diagnosis { text, is_wrong_address: true };
     }
-    let closed = || {
-        failing
-            .iter()
-            .filter(|route| !is_reached || !route.is_from_client())
-            .find_map(|route| closed_port(facts, route))
-    };
-    let text = crash.map(|crash| format!("{} died: {}", crash.node, crash.death.reason)).or_else(closed);
+    let text = crash.map(|crash| format!("{} died: {}", crash.node, crash.death.reason));
     let text = text.unwrap_or_else(|| match own.first() {
         Some(route) if route.has_replies() => {
-            own.iter().copied().find_map(unanswered).unwrap_or_else(|| conversation(route))
+            format!("its client was not served, although {} sent data", route.target())
         }
-        Some(route) => conversation(route),
+        Some(route) => format!(
+            "{} sent its client nothing; if it is only slow, raise the client's `timeout`",
+            route.target()
+        ),
         None if facts.ports.get(node).is_some_and(|ports| !ports.missing_for_client.is_empty()) => {
             "its client program dialled only localhost".to_owned()
         }
@@ -115,55 +105,6 @@ fn wrong_port(facts: &Facts<'_>, route: &Route) -> Option<String> {
             route.port
         )
     })
-}
-
-fn closed_port(facts: &Facts<'_>, route: &Route) -> Option<String> {
-    let (listeners, to) = (&ports_of(facts, route)?.listeners, &route.to);
-    // A refusal is harmless if the two peers connected in the other direction.
-    let is_way_back = |other: &Route| other.from == *to && other.to == route.from && other.accepted > 0;
-    Some(match listeners.iter().any(|address| address.port() == route.port) {
-        true if route.is_udp || facts.routes.iter().any(is_way_back) => return None,
-        true => format!("{} before {to} listened, and {} did not try again", attempt(route), route.from),
-        false if listeners.is_empty() => {
-            format!("{}, because nothing listens on {to}; see its log", attempt(route))
-        }
-        false => format!("{}, because {to} has not opened that port; see its log", attempt(route)),
-    })
-}
-
-/// Describes a request that repeatedly gets no reply. Other replies, such as a follower's refusal, are then
-/// not the cause.
-fn unanswered(route: &Route) -> Option<String> {
-    // Skip the last request, whose reply may still be in flight.
-    let recent = route.exchanges.iter().rev().skip(1).take(RECENT_EXCHANGES);
-    let repeated = recent.filter(|exchange| exchange.reply.is_empty()).nth(1)?;
-    let (target, request) = (route.target(), excerpt_of(&repeated.request));
-    Some(format!(
-        "{target} leaves requests unanswered, such as {request}; see the log of {}. {SLOW_SERVER}",
-        route.to
-    ))
-}
-
-/// Describes how the server responded to the client on this route.
-fn conversation(route: &Route) -> String {
-    let target = route.target();
-    let reply = route.exchanges.iter().rfind(|exchange| !exchange.reply.is_empty());
-    match reply {
-        Some(exchange) => format!(
-            "{target} answers, but its client does not take that for success; the last reply was {}",
-            excerpt_of(&exchange.reply)
-        ),
-        None if route.is_unreached() => format!("{target} did not respond to {}", route.from),
-        None if route.exchanges.is_empty() => {
-            format!("{target} accepted a connection, but neither end sent anything")
-        }
-        None if route.dropped > 0 => {
-            format!(
-                "{target} accepts connections and closes them without an answer; check that the client speaks its protocol"
-            )
-        }
-        None => format!("{target} accepts connections, but has answered no request. {SLOW_SERVER}"),
-    }
 }
 
 /// Finds a node or client program that dialled `localhost` on a port on which a server of the cluster

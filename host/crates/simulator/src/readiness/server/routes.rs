@@ -20,8 +20,6 @@ pub(super) struct Route {
     pub attempts: usize,
     pub accepted: usize,
     pub refused: usize,
-    /// The connections that the listening end closed or reset first, without a reply.
-    pub dropped: usize,
     /// The requests and their replies, in the order in which they began.
     pub exchanges: Vec<Exchange>,
 }
@@ -38,7 +36,6 @@ struct Connection {
     /// The connection's latest exchange, as an index into `Route::exchanges`.
     exchange: Option<usize>,
     is_answered: bool,
-    is_over: bool,
     /// For the dialling and the listening end, the offset of the next new byte.
     offsets: [u64; 2],
 }
@@ -66,9 +63,6 @@ impl Route {
         match segment.kind {
             Kind::Accept | Kind::Refuse if !std::mem::replace(&mut connection.is_answered, true) => {
                 *(if segment.kind == Kind::Accept { &mut self.accepted } else { &mut self.refused }) += 1;
-            }
-            Kind::Close | Kind::Reset if !std::mem::replace(&mut connection.is_over, true) => {
-                self.dropped += usize::from(is_reply && connection.offsets[1] == 0);
             }
             // A keepalive probe has no payload.
             Kind::Data if segment.bytes.is_empty() => {}
@@ -115,8 +109,7 @@ pub(super) fn of(journal: &Journal) -> Vec<Route> {
                     routes.push(Route { from, to, port: segment.to, is_udp, ..Route::default() });
                 }
                 routes[route].attempts += 1;
-                let new =
-                    Connection { route, exchange: None, is_answered: false, is_over: false, offsets: [0; 2] };
+                let new = Connection { route, exchange: None, is_answered: false, offsets: [0; 2] };
                 connections.insert(forth, new);
             }
             if let Some(connection) = connections.get_mut(if is_reply { &back } else { &forth }) {

@@ -130,7 +130,8 @@ pub fn slowest_path<'r>(run: &'r Run, nodes: &[String], add: &str, element: &str
     let arrivals: FxHashMap<_, _> = arrivals.map(|it| (journal.dest(it.message), it)).collect();
     let of_nodes: Vec<_> = nodes.iter().map(|node| arrivals.get(node.as_str())).collect::<Option<_>>()?;
     let mut arrival = of_nodes.into_iter().max_by_key(|it| (it.time_ns, it.message))?;
-    let first_seen = |it: &Moment| arrivals.get(journal.dest(it.message)).is_some_and(|at| at.message == it.message);
+    let first_seen =
+        |it: &Moment| arrivals.get(journal.dest(it.message)).is_some_and(|at| at.message == it.message);
     let sent = journal.moments().filter(|it| it.happening == Happening::Sent && first_seen(it));
     let sent_ns: FxHashMap<_, _> = sent.map(|it| (it.message, it.time_ns)).collect();
     let mut path = Vec::new();

@@ -3,7 +3,6 @@
 
 mod features;
 mod gaps;
-mod mistakes;
 mod patches;
 mod portability;
 
@@ -23,7 +22,7 @@ use crate::build_directory::BuildDirectory;
 use crate::cargo::{cargo, package_name};
 use crate::cargo_metadata::{Metadata, Package, Target};
 use crate::cargo_mirror::Mirror;
-use crate::compiler::{SourceError, unless_unchanged};
+use crate::compiler::unless_unchanged;
 use crate::files::{update, with_extension};
 use crate::inputs::{self, Inputs, dep_info};
 use crate::instrumentation::{self, Probes};
@@ -31,7 +30,7 @@ use crate::profile::user_setting;
 use crate::rust::add_target;
 use crate::rustflags::{self, Rustflags};
 use crate::subprocess::run;
-use crate::{first_error, integrity, source_dirs};
+use crate::{first_error, integrity};
 
 const TARGET: &str = "wasm32-wasip1-threads";
 
@@ -209,7 +208,7 @@ fn build_target(
                 })?
             }
             Err(messages) => {
-                report_failure(source, &mirror.restore_paths(&messages), Some(&source_dirs(root)))?;
+                report_failure(source, &mirror.restore_paths(&messages));
                 return Err(match run(project.cargo("check").args(&project.selection))? {
                     Err(messages) => compile_error(source, &mirror.restore_paths(&messages)),
                     Ok(_) => unsupported(&messages, native),
@@ -358,18 +357,11 @@ fn tokio_version(root: &Path) -> Option<(u32, u32)> {
     })
 }
 
-/// Handles the error `messages` of a failed WebAssembly build. Returns an error if a native build would
-/// certainly fail in the same way. Otherwise prints the first error immediately, because the caller next
-/// tries a native build, which may be slow. `directories` lists the directories of all the user's sources, or
-/// is `None` if they are unknown.
-fn report_failure(source: &Path, messages: &str, directories: Option<&[PathBuf]>) -> Result<()> {
-    ensure!(
-        !directories.is_some_and(|directories| mistakes::are_certain(messages, directories)),
-        SourceError { text: compile_error(source, messages).to_string(), files: Default::default() }
-    );
+/// Prints the first error of a failed WebAssembly build at once, because the native build that follows may be
+/// slow.
+fn report_failure(source: &Path, messages: &str) {
     diagnostics::output(first_error(messages));
     diagnostics::note(format_args!("checking whether a native build of {} fails too", shown(source)));
-    Ok(())
 }
 
 fn unsupported(messages: &str, native: Native) -> anyhow::Error {
@@ -429,10 +421,7 @@ fn build_file(source: &Path, probes: Option<&mut Probes>) -> Result<Module> {
         return Ok(Module { wasm, native, notes: Vec::new() });
     }
     let failure = |messages: String| {
-        // A `mod` declaration can load sources from other directories. Without one, `directory` is known to
-        // contain all of the program's sources.
-        let is_alone = fs::read_to_string(&file).is_ok_and(|text| !text.contains("mod "));
-        report_failure(source, &messages, is_alone.then_some(&[directory.to_owned()]))?;
+        report_failure(source, &messages);
         Err(match run(rustc(&relative, &cache.path.join("native")).arg("--emit=metadata"))? {
             Err(messages) => compile_error(source, &messages),
             Ok(_) => unsupported(&messages, native.clone()),

@@ -221,7 +221,8 @@ impl<E: Environment> Successor<E> {
         // be early, and its calls would time out before they are sent.
         core.calls.postpone_since(&outstanding.calls, pause_ns);
         let inherited = outstanding.calls.newest_timer();
-        let has_set_timers = core.calls.newest_timer() > inherited && !plugin.has_handover() && !plugin.polls_timers();
+        let has_set_timers =
+            core.calls.newest_timer() > inherited && !plugin.has_handover() && !plugin.polls_timers();
         runner.old_timers.newest = if has_set_timers { inherited } else { 0 };
         if self.loaded.is_some()
             && !self.startup.with_init

@@ -17,9 +17,6 @@ use super::graph::{Graph, Package};
 use super::{Port, targets_of};
 use crate::subprocess::run;
 
-/// Substrings that identify compile errors which depend only on the file that contains them.
-const LOCAL_ERRORS: [&str; 3] = ["syntax error: ", " and not used", "missing return"];
-
 /// Substrings of compile errors that may occur only on WebAssembly, even if the source has no
 /// platform-specific code.
 const PLATFORM_ERRORS: [&str; 6] =
@@ -38,14 +35,13 @@ struct Error<'m> {
     file: &'m str,
     /// The error message without its position.
     text: &'m str,
-    line: &'m str,
 }
 
 fn errors(messages: &str) -> impl Iterator<Item = Error<'_>> {
     messages.lines().filter(|line| !line.starts_with('\t')).filter_map(|line| {
         let (path, rest) = line.split_at(line.find(".go:")? + ".go".len());
         let (file, (_, text)) = (path.rsplit(['/', '\\']).next()?, rest.split_once(": ")?);
-        (text != "too many errors").then_some(Error { file, text, line })
+        (text != "too many errors").then_some(Error { file, text })
     })
 }
 
@@ -128,36 +124,21 @@ impl Analysis<'_> {
         let is_portable =
             self.graph.with_dependencies(package).iter().all(|package| self.is_portable(package));
         let differing = self.differing_files(package);
-        let outlines: Vec<_> = differing.iter().map(|name| Outline::of(&read(&package.dir, name))).collect();
-        let is_mistake = |error: &Error<'_>| {
-            let has = |parts: &[&str]| parts.iter().any(|part| error.text.contains(part));
-            let is_unknown = |name: &str| {
-                !name.contains('.')
-                    && !outlines.iter().any(|outline| outline.words.contains(name))
-                    && !has_dot_import(&read(&package.dir, error.file))
-            };
-            let is_local =
-                || has(&LOCAL_ERRORS) || error.text.strip_prefix("undefined: ").is_some_and(is_unknown);
-            is_portable && !has(&PLATFORM_ERRORS)
-                || !self.is_ported(package) && !differing.contains(&error.file) && is_local()
-        };
-        let (certain, others): (Vec<_>, Vec<_>) = errors(messages).partition(is_mistake);
-        match (certain.is_empty(), others.is_empty()) {
-            (false, true) => with_heading(messages),
-            (false, false) => {
-                with_heading(&certain.iter().map(|error| error.line).collect::<Vec<_>>().join("\n"))
-            }
+        let errors: Vec<_> = errors(messages).collect();
+        let is_of_platform = |error: &Error<'_>| PLATFORM_ERRORS.iter().any(|part| error.text.contains(part));
+        let uses_cgo =
+            |name: &&str| Outline::of(&read(&package.dir, name)).imports.iter().any(|path| path == "C");
+        if errors.is_empty() {
             // A missing `main` function is a linker error, which has no source position.
-            (true, true) if differing.is_empty() && messages.contains("main is undeclared") => {
-                with_heading(messages)
-            }
-            (true, false)
-                if !outlines.iter().any(|outline| outline.imports.iter().any(|path| path == "C")) =>
-            {
-                let matches = |native: &str| others.iter().any(|error| native.contains(error.text));
-                self.port.native_errors(self.build, "-export", &targets_of(self.build, package), matches)
-            }
-            (true, _) => Ok(None),
+            let lacks_main = differing.is_empty() && messages.contains("main is undeclared");
+            if lacks_main { with_heading(messages) } else { Ok(None) }
+        } else if is_portable && !errors.iter().any(is_of_platform) {
+            with_heading(messages)
+        } else if differing.iter().any(uses_cgo) {
+            Ok(None)
+        } else {
+            let matches = |native: &str| errors.iter().any(|error| native.contains(error.text));
+            self.port.native_errors(self.build, "-export", &targets_of(self.build, package), matches)
         }
     }
 
@@ -227,8 +208,4 @@ impl Analysis<'_> {
 
 fn read(directory: &Path, name: &str) -> String {
     fs::read_to_string(directory.join(name)).unwrap_or_default()
-}
-
-fn has_dot_import(text: &str) -> bool {
-    tokens(text).windows(2).any(|pair| pair[0] == "." && pair[1].starts_with('"'))
 }
