@@ -154,6 +154,12 @@ impl<E: Environment> Node<E> {
         self.core().requests.oldest_client_arrival_ns().is_some()
     }
 
+    /// Rejects a request with error 11 because the node is shutting down.
+    pub fn turn_away(&mut self, request: &Envelope<'_>) {
+        let text = format!("{} is shutting down", self.core().id);
+        self.reply_unavailable(request, &text);
+    }
+
     /// Replies to a request with error 11, without passing it to the plugin.
     pub fn reply_unavailable(&mut self, request: &Envelope<'_>, reason: &str) {
         let Some(msg_id) = request.fields.msg_id.clone() else { return };
