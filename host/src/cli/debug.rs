@@ -7,8 +7,6 @@ use std::process::ExitCode;
 use anyhow::{Context, Result};
 use clap::Args;
 use glomers_campaign::debug::{Session, terminal};
-use glomers_campaign::trial::spec::shell::quoted;
-use glomers_protocol::HOST;
 use signal_hook::consts::SIGINT;
 
 use super::host_test::scenarios::{Ready, Stored};
@@ -35,8 +33,7 @@ pub(super) struct Arguments {
 
 pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
     let Ready { plan, scenario, .. } = arguments.stored.open(Path::new("store"))?;
-    let command = format!("{HOST} debug {}", quoted(&arguments.stored.run.to_string_lossy()));
-    let mut session = glomers_campaign::debug::open(plan.trial, plan.keeping, command, Some(&scenario.path))?;
+    let mut session = glomers_campaign::debug::open(plan.trial, plan.keeping, Some(&scenario.path))?;
     // Ctrl-C cancels the current command. A second one, with nothing left to cancel, exits the debugger.
     flag_on_signal(SIGINT, INTERRUPTED, &session.is_cancelled)?;
     let execute =

@@ -7,6 +7,7 @@ mod imported;
 mod inside;
 mod marks;
 mod picture;
+mod prospects;
 mod scenarios;
 mod targets;
 mod trace;

@@ -51,7 +51,7 @@ fn only_the_strategy_of_overlaps_slows_one_node_while_another_is_down() {
         };
         // The handover between two rounds takes less than a millisecond.
         let begins_in = |one: &Value, other: &Value| {
-            one["from-ns"].as_u64().unwrap() + 1_000_000 < other["to-ns"].as_u64().unwrap_or(u64::MAX)
+            one["from"].as_u64().unwrap() + 1_000_000 < other["to"].as_u64().unwrap_or(u64::MAX)
         };
         of("slow").any(|slow| {
             of("kill")

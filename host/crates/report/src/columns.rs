@@ -52,12 +52,13 @@ struct Header<'a> {
     /// The kinds of anomaly that mean that the system was unavailable, not that it violated a safety
     /// property.
     unavailability: Vec<Anomaly>,
-    /// Whether the run was replayed from a schedule file or comes from the debugger. If so, the report's
-    /// horizontal axis initially shows the order of events instead of time.
+    /// Whether the run was replayed from a schedule file. If so, the report's horizontal axis initially shows
+    /// the order of events instead of time.
     #[serde(rename = "is-scenario")]
     is_scenario: bool,
-    /// The client operations and faults in chronological order. Empty unless the run is short, was replayed
-    /// from a schedule file or comes from the debugger.
+    why: &'a Option<serde_json::Value>,
+    /// The client operations and faults in chronological order. Empty unless the run is short, or was
+    /// replayed from a schedule file.
     timeline: Vec<story::Event>,
     /// One event for each report of file damage caused by an injected fault. Empty if `timeline` is not,
     /// because `timeline` covers those events.
@@ -113,6 +114,7 @@ pub fn write(recording: &Recording, out: &mut impl Write) -> io::Result<()> {
         damage: if timeline.is_empty() { story::damage_events(recording) } else { Vec::new() },
         timeline,
         has_sockets,
+        why: &recording.why,
         is_scenario: is_scenario(&recording.about),
         unavailability: Anomaly::ALL.iter().copied().filter(|kind| kind.is_mere_unavailability()).collect(),
         titles: Anomaly::ALL.iter().map(|anomaly| (anomaly.name(), anomaly.title())).collect(),
@@ -130,11 +132,9 @@ pub fn write(recording: &Recording, out: &mut impl Write) -> io::Result<()> {
     text.finish().map(drop)
 }
 
-/// Whether the run was replayed from a schedule file or comes from the debugger. A stored run has no field
-/// for this, so the function looks for `--schedule` or `debug` in the run's replay command.
+/// Whether the run was replayed from a schedule file. A stored run has no field for this.
 fn is_scenario(about: &About) -> bool {
-    let mut arguments = about.replay.split(' ').skip(1).peekable();
-    arguments.peek() == Some(&"debug") || arguments.any(|word| word.split('=').next() == Some("--schedule"))
+    about.replay.split(' ').any(|word| word.split('=').next() == Some("--schedule"))
 }
 
 fn timeline(recording: &Recording) -> Vec<story::Event> {

@@ -128,6 +128,7 @@ impl Imported {
             lifecycle: Vec::new(),
             logs,
             turns: Vec::new(),
+            why: None,
         })
     }
 

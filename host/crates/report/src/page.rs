@@ -38,6 +38,7 @@ const SCRIPT: &[&str] = &[
     include_str!("html/steps.js"),
     include_str!("html/series.js"),
     include_str!("html/charts.js"),
+    include_str!("html/prospects.js"),
     include_str!("html/logs.js"),
     include_str!("html/verdict.js"),
     include_str!("html/anomalies.js"),

@@ -100,6 +100,8 @@ pub struct Recording {
     /// The events that nodes handled, such as messages and timers, each with the resulting state change.
     /// Empty unless the run captured node state.
     pub turns: Vec<Turn>,
+    /// The contents of `why.json`. The report plots the probabilities that earlier releases stored there.
+    pub why: Option<serde_json::Value>,
 }
 
 impl Recording {
@@ -116,6 +118,7 @@ impl Recording {
             lifecycle,
             logs,
             turns,
+            why: None,
         }
     }
 
@@ -136,9 +139,14 @@ impl Recording {
         let logs = about.nodes.iter().map(|node| read_log(folder, node));
         let (faults, logs) = (faults.into_owned(), logs.collect::<Result<_>>()?);
         let turns = read_turns(folder, about.nodes.len(), messages.len())?;
+        let why = folder.join(super::why::NAME).exists().then(|| read_json(folder, super::why::NAME));
+        let why = why
+            .transpose()?
+            .map(|it| it.parse().with_context(|| read_error(folder, super::why::NAME)))
+            .transpose()?;
         let lifecycle =
             lifecycle.map_or_else(|| store::lifecycle::infer(&about, &faults, &results), Vec::from);
-        Ok(Recording { about, results, history, messages, exchanges, faults, lifecycle, logs, turns })
+        Ok(Recording { about, results, history, messages, exchanges, faults, lifecycle, logs, turns, why })
     }
 
     /// The end of the report's time axis, in nanoseconds since the client load began. It is at least one

@@ -12,18 +12,7 @@ use glomers_simulator::nemesis::Span;
 use serde::ser::SerializeStruct;
 use serde::{Deserialize, Serialize, Serializer};
 
-/// The injected faults of a run, and the mapping from its messages to its client operations, as stored in
-/// `spans.json`.
-#[derive(Debug, Default, Serialize, Deserialize)]
-pub struct Spans<'r> {
-    /// The injected faults, ordered by start time.
-    pub faults: Cow<'r, [Span]>,
-    /// The mapping from messages to client operations.
-    pub exchanges: Exchanges,
-}
-
-/// The full contents of `spans.json`: the fields of [`Spans`], and the simulator's notes on events in the
-/// run. `Spans` is public, so adding a field to it would be a breaking change.
+/// The contents of `spans.json`.
 #[derive(Default, Serialize, Deserialize)]
 pub(super) struct SpansFile<'r> {
     pub faults: Cow<'r, [Span]>,
@@ -36,7 +25,7 @@ pub(super) struct SpansFile<'r> {
 
 impl<'r> From<&'r Run> for SpansFile<'r> {
     fn from(run: &'r Run) -> SpansFile<'r> {
-        let Spans { faults, exchanges } = run.into();
+        let (faults, exchanges) = (Cow::Borrowed(&run.faults[..]), Exchanges(run.exchanges.clone()));
         let (notes, lifecycle) =
             (Cow::Borrowed(&run.journal.notes[..]), Some(Cow::Borrowed(&run.lifecycle[..])));
         SpansFile { faults, exchanges, notes, lifecycle }
@@ -55,12 +44,6 @@ pub struct Exchanges(pub Arc<Vec<(MessageId, u32)>>);
 struct Steps {
     messages: Vec<i64>,
     operations: Vec<i64>,
-}
-
-impl<'r> From<&'r Run> for Spans<'r> {
-    fn from(run: &'r Run) -> Spans<'r> {
-        Spans { faults: Cow::Borrowed(&run.faults), exchanges: Exchanges(run.exchanges.clone()) }
-    }
 }
 
 impl Exchanges {

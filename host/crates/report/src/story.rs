@@ -1,5 +1,5 @@
 //! Describes a run as a timeline of client operations, faults, timeouts and node failures. The HTML report includes the
-//! timeline if the run is short, was replayed from a schedule file or comes from the debugger.
+//! timeline if the run is short, or was replayed from a schedule file.
 
 mod segments;
 mod server_log;

@@ -4,7 +4,6 @@
 //! The simulator uses these stores directly. A NATS cluster shares the request handling in `kv`, but keeps
 //! the values in JetStream.
 
-// Shared with the JetStream services; not a stable API.
 pub mod kv;
 mod lin_kv;
 mod lin_tso;

@@ -25,15 +25,15 @@ pub(super) const TOP_LEVEL_LIMIT: Duration = Duration::from_secs(300);
 /// sources in a different way, cannot succeed.
 #[derive(Debug)]
 pub(crate) struct SourceError {
-    pub text: String,
+    pub error: anyhow::Error,
     /// The files of a Go `main` package whose compile errors do not come from conflicts with other files.
-    /// The set is empty if they are unknown, or if the program is not written in Go.
+    /// The set is empty if they are unknown.
     pub files: BTreeSet<String>,
 }
 
 impl fmt::Display for SourceError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.text)
+        self.error.fmt(f)
     }
 }
 

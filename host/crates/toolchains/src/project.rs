@@ -72,7 +72,6 @@ const PYTHON_TEST: &str = "test_plugin.py";
 /// Creates a plugin project like [`create`], but adds the files in `own`, given as path and text. They
 /// replace the template's files with the same paths. The template's tests of its example echo handler are
 /// left out.
-// This function is public only for `host new --challenge`. It is not a stable API.
 pub fn create_with(path: &Path, language: &Language, own: Vec<(&str, String)>) -> Result<PathBuf> {
     create_plugin(path, language, |files| {
         let is_replaced = |file: &File| own.iter().any(|(path, _)| file.path == Path::new(path));
@@ -84,7 +83,6 @@ pub fn create_with(path: &Path, language: &Language, own: Vec<(&str, String)>) -
 
 /// Creates the directory `dir` with exactly the given `files`, each a path and a text. Like [`create`], fails
 /// if the directory already exists.
-// This function is public only for `host new --challenge`. It is not a stable API.
 pub fn create_plain(dir: &Path, files: Vec<(&str, String)>) -> Result<()> {
     ensure_absent(dir)?;
     write_directory(dir, into_files(files))

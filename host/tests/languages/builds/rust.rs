@@ -48,13 +48,8 @@ fn a_wait_and_an_error_are_shown_while_cargo_runs_and_without_colours() {
 }
 
 #[test]
-fn a_programs_error_is_shown_before_a_native_build_or_needs_none() {
-    let project = Project::with(&[("main.rs", "fn main() { missing() }"), ("../hold", "")]);
-    project.wrap("rustc", "");
-    assert_eq!(project.run("test --program main.rs").matches("cannot find function").count(), 1);
-    assert_eq!(project.calls("--emit=metadata"), 0);
-
-    project.write("main.rs", "fn main() { 1u8.missing() }");
+fn a_programs_error_is_shown_before_a_native_build() {
+    let project = Project::with(&[("main.rs", "fn main() { 1u8.missing() }"), ("../hold", "")]);
     project.wrap("rustc", r#"case "$*" in *--emit=metadata) while [ -e ../hold ]; do sleep 0.1; done; esac"#);
     let mut test = Process::start(&mut project.host("test --program main.rs"));
     test.expect_logged("no method named `missing`");

@@ -278,7 +278,12 @@ fn a_package_that_needs_assembly_is_refused_and_a_mistake_is_reported_as_one() {
         );
         session.write("main_linux.go", &main.replace("{ fast", "{ slow"));
         let text = session.expect(254, "test --program {}", std::path::Path::new("."));
-        assert!(text.contains("does not compile") && text.contains("undefined: slow"), "{text}");
+        assert!(
+            ["does not compile", "undefined: slow", "help: correct the error"]
+                .iter()
+                .all(|it| text.contains(it)),
+            "{text}"
+        );
     });
 }
 

@@ -43,8 +43,6 @@ const CANCELLED: &str = "cancelled; the position is unchanged";
 pub struct Session {
     trial: Trial,
     keeping: Keeping,
-    /// The command line that opened the session.
-    command: String,
     /// All branches. The first is the original run.
     branches: Vec<Branch>,
     current: usize,
@@ -71,17 +69,15 @@ struct Branch {
 
 /// Opens a debugging session: replays the trial's schedule and records every event.
 ///
-/// `command` is the command line that opens the same session again. If `schedule` is the schedule file of a
-/// stored run, the session warns when the replay differs from the stored run.
-pub fn open(trial: Trial, keeping: Keeping, command: String, schedule: Option<&Path>) -> Result<Session> {
+/// If `schedule` is the schedule file of a stored run, the session warns when the replay differs from that run.
+pub fn open(trial: Trial, keeping: Keeping, schedule: Option<&Path>) -> Result<Session> {
     ensure!(
         trial.subject.is_deterministic(),
         "a run of native processes cannot be debugged, because it is not deterministic; use \
              --plugin or --program"
     );
     let (branches, breakpoints, is_cancelled) = Default::default();
-    let mut session =
-        Session { trial, keeping, command, branches, current: 0, place: 0, breakpoints, is_cancelled };
+    let mut session = Session { trial, keeping, branches, current: 0, place: 0, breakpoints, is_cancelled };
     let original = session.run(&session.trial.test, String::new(), schedule)?;
     session.branches.push(original);
     Ok(session)
@@ -108,7 +104,7 @@ impl Session {
         let omitted = side_effect.map(|why| format!("this run is shown without node states: {why}"));
         let warnings = difference.into_iter().chain(omitted).collect();
         let run = Candidate::of(&test, &outcome);
-        let about = self.keeping.about(&test, test.seed, self.command.clone(), &outcome.run);
+        let about = self.keeping.about(&test, test.seed, String::new(), &outcome.run);
         let track = Track::of(&test, about, outcome.run, &outcome.results)?;
         Ok(Branch { change, parent: self.current, run, track, omits_states, warnings })
     }

@@ -74,11 +74,16 @@ fn counts(run: &Run) -> Vec<String> {
 
 /// Describes the path of the value that reads have missed for the longest time. `checked` is the JSON result
 /// of the workload's checker.
-fn slowest_value(test: &Test, run: &Run, checked: &str) -> Option<[String; 2]> {
+fn slowest_value(test: &Test, run: &Run, checked: &str) -> Option<Vec<String>> {
     let add = Descriptor::named(test.workload.name())?.spread_request?;
     let checked: serde_json::Value = serde_json::from_str(checked).ok()?;
     let value = checked.pointer("/worst-stale/0/element")?.to_string();
-    let path = slowest_path(run, &test.options.nodes, add, &value)?;
+    let Some(path) = slowest_path(run, &test.options.nodes, add, &value) else {
+        return Some(vec![format!(
+            "the slowest value, {}, cannot be traced to every node, as in a range or a bitmap",
+            name(&value)
+        )]);
+    };
     let total = |time: fn(&Hop<'_>) -> u64| milliseconds(path.iter().map(time).sum::<u64>() as f64 / 1e6);
     let summary = format!(
         "the slowest value, {}, took {} and {} to reach the last node: {} waiting, {} in flight",
@@ -92,7 +97,7 @@ fn slowest_value(test: &Test, run: &Run, checked: &str) -> Option<[String; 2]> {
     if route.len() > MAX_ROUTE {
         route.splice(MAX_ROUTE / 2..=route.len() - MAX_ROUTE / 2, ["..."]);
     }
-    Some([summary, format!("- route: {}", route.join(" -> "))])
+    Some(vec![summary, format!("- route: {}", route.join(" -> "))])
 }
 
 /// Describes the slowest successful operation, and the messages that its node sent to other servers during

@@ -87,7 +87,7 @@ function explanation(finding) {
   if (details.length) content.push(make('pre', { class: 'proof' }, details.join('\n')));
   if (parts.length) {
     content.push(make('ol', { class: 'parts' }, ...parts.map(part => make('li', {}, make('button', { type: 'button', onclick: () => showPart(finding, part), title: 'Show in the diagram' },
-      make('span', { class: 'pin' }, String(part.number)), make('span', {}, `${part.role}, ${seconds(part.time)}`, part.row === undefined ? null : make('span', { class: 'op' }, `process ${run.ops.process[part.row]}: ${shortOp(part.row, 70)}${answeredBy(part.row)}`)))))));
+      make('span', { class: 'pin' }, String(part.number)), make('span', {}, `${part.role}, ${seconds(part.time)}`, part.row === undefined ? null : make('span', { class: 'op' }, `process ${run.ops.process[part.row]}: ${shortOp(part.row, 70)}`)))))));
   }
   const proof = evidence?.steps ? [make('pre', { class: 'proof' }, evidence.explanation)] : evidence?.['final-paths'] ? linearization(evidence) : [];
   if (proof.length) content.push(make('details', {}, make('summary', {}, 'Checker details'), ...proof));

@@ -85,6 +85,7 @@ async function begin() {
   listFaults();
   makeOverview();
   makeAxis();
+  makeProspects();
   if (!run.imported) {
     makeMessages();
     makeEvents();

@@ -62,6 +62,7 @@ fn recording(messages: Journal, log: &str) -> Recording {
         lifecycle: Vec::new(),
         logs: vec![Log::Text(String::new()), Log::Text(log.to_owned())],
         turns: Vec::new(),
+        why: None,
     }
 }
 

@@ -60,7 +60,7 @@ pub(super) fn each(text: &str, root: Field, visit: &mut impl FnMut(Field, &str))
                     is_id = matches!(content, "msg_id" | "in_reply_to");
                 } else if content.starts_with(['{', '[']) || is_numeric(content) {
                     each(&serde_json::from_str::<String>(&text[start..at]).unwrap_or_default(), field, visit);
-                } else if !is_id {
+                } else if !is_id && !content.is_empty() {
                     visit(field, content);
                 }
             }
@@ -103,6 +103,11 @@ fn is_numeric(text: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_empty_string_holds_no_value() {
+        assert_eq!(only(r#"{"sent":"","kept":"7"}"#).as_deref(), Some("7"));
+    }
 
     #[test]
     fn a_number_is_found_in_any_encoding_but_not_inside_another() {

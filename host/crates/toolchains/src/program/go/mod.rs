@@ -140,6 +140,7 @@ fn with_verified_output(cache: &Path, mut build: impl FnMut(&Path) -> Result<Mod
         fs::create_dir_all(&products).with_context(|| format!("cannot create {}", products.display()))?;
         build(&products)
     })
+    .map_err(|error| error.downcast().map_or_else(|other| other, |it: SourceError| it.error))
 }
 
 /// Creates the error for an ordinary compile failure, which a native Go build would have too.
@@ -316,8 +317,10 @@ impl Build {
                 if messages != examined
                     && let Some(mistake) = port.find_mistake(self, &messages)?
                 {
-                    let text = compile_error(source, &mistake.messages).to_string();
-                    bail!(SourceError { text, files: mistake.files });
+                    bail!(SourceError {
+                        error: compile_error(source, &mistake.messages),
+                        files: mistake.files
+                    });
                 }
                 examined.clone_from(&messages);
                 let has_changed = has_overlay && patch.remove_rejected(&messages)
