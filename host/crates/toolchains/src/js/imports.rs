@@ -9,9 +9,9 @@ pub(super) fn advice(line: &str) -> Option<String> {
         "  The package " if after.contains("--platform=node") => {
             format!("A plugin has no modules of Node.js. {}.", alternative(path))
         }
-        "  You can mark the path " => {
-"If this is a package, run `npm install` for it. It must also run in browsers. The path of your own file must start with `./`.".to_owned()
-}
+        "  You can mark the path " => "If this is a package, run `npm install` for it. It must also run in \
+             browsers. The path of your own file must start with `./`."
+            .to_owned(),
         _ => return None,
     };
     Some(format!("  {advice}"))
