@@ -74,7 +74,7 @@ fn code_for_some_platforms_gets_its_fallback_unless_it_has_a_typo() {
         ]);
         let write = |body: &str| project.write("main.go", &format!("package main\nfunc main() {{ {body} }}"));
         write("println(word, y)");
-        assert_fails(&project, TEST, "undefined: y", 1);
+        assert_fails(&project, TEST, "undefined: y", 2);
         assert!(!project.run(TEST).contains("undefined: word"));
         write("println(word)\nvar _ int = true");
         assert_fails(&project, TEST, "cannot use true", 2);

@@ -35,7 +35,7 @@ function showTargets() {
 
 /** Adds the pane that counts messages, for a set or a run with targets. It comes first if a target was missed. */
 function makeFlow() {
-  if (!(run.results.targets || run.results.workload?.['stable-latencies']) || run.imported || !run.results.net?.servers?.['msg-count']) return;
+  if (!(run.results.targets || run.results.workload?.['worst-stale']) || run.imported || !run.results.net?.servers?.['msg-count']) return;
   if (failingTargets().length) $('#ruler').before(linksSection()); else $('#panes').append(linksSection());
 }
 
