@@ -74,9 +74,8 @@ fn edit_a_rust_plugin() {
     let wrong = work.save("EchoOk { echo }", "EchoOk { echo: 1.into() }", "latest report: ");
     assert!(wrong.contains("parrot: 0 of 2 pass"), "{wrong}");
     assert!(wrong.contains("FAIL") && wrong.contains("  timeline:"), "a story: {wrong}");
-    let (_, replay) = wrong.split_once("  replay: host ").expect("a command");
-    let words: Vec<&str> = replay.lines().next().unwrap().split(' ').collect();
-    let again: Output = call(host_executable(), &dir, &words);
+    let (_, next) = wrong.split_once("  next: host debug ").expect("a command");
+    let again: Output = call(host_executable(), &dir, &["test", "--schedule", next.lines().next().unwrap()]);
     assert!(String::from_utf8_lossy(&again.stdout).contains("as expected"), "{again:?}");
     assert!(report() != first_report);
 

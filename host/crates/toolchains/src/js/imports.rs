@@ -9,8 +9,8 @@ pub(super) fn advice(line: &str) -> Option<String> {
         "  The package " if after.contains("--platform=node") => {
             format!("A plugin has no modules of Node.js. {}.", alternative(path))
         }
-        "  You can mark the path " => "If this is a package, run `npm install` for it. It must also run in \
-             browsers. The path of your own file must start with `./`."
+        "  You can mark the path " => "Check the import's path: that of your own file must start with `./`. \
+             A package needs `npm install`, and must run in browsers."
             .to_owned(),
         _ => return None,
     };
