@@ -181,7 +181,7 @@ fn neither_bundled_plugins_nor_maelstrom_s_demos_pass_for_a_missed_solution() {
             let report = fs::read_to_string(repository.path().join(directory).join("report.xml")).unwrap();
             assert!(report.contains(r#"errors="1""#), "{report}");
         }
-        assert!(repository.run_in(".", "", 254).1.contains("\n  dist: "));
+        assert!(repository.run_in(".", "", 254).1.contains("dependencies or build output"));
         assert_eq!(repository.rows("1 --program demo/js/echo.js", 0), ["1 demo/js/echo.js pass"]);
         repository.write("mine/echo.js", &demo.replace("body.echo", "'wrong'"));
         assert_eq!(repository.rows("", 1), ["1 mine/echo.js invalid"]);
