@@ -102,7 +102,7 @@ impl Discovery {
         let silent =
             |other: &Program<'_>| Omission::new(&other.path, "it does not mention Maelstrom's protocol");
         omissions.extend(others.iter().filter(is_missed).map(silent));
-        omissions.extend(tree.demos.iter().map(|directory| Omission::of_demos(directory)));
+        omissions.extend(tree.omissions);
         Ok(Discovery { candidates, unknown, omissions, project_files: tree.project_files })
     }
 
@@ -128,11 +128,8 @@ impl Discovery {
 /// The directories of the plugins that grading finds below `root`. There are none if `root` is itself a
 /// plugin, or is too large to search.
 pub fn plugins_below(root: &Path) -> Vec<PathBuf> {
-    let Some(Ok(Tree { mut plugins, .. })) = (!tree::is_plugin(root)).then(|| Tree::read(root)) else {
-        return Vec::new();
-    };
-    plugins.sort();
-    plugins
+    let tree = (!tree::is_plugin(root)).then(|| Tree::read(root).ok()).flatten();
+    tree.map(|tree| tree.plugins).unwrap_or_default()
 }
 
 /// The variants of the program at `path`, if Cargo features or Go build tags select its challenges.

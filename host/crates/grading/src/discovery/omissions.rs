@@ -1,13 +1,13 @@
 //! The programs that the search has found but does not grade, and why.
 
-use std::fmt;
 use std::path::{Path, PathBuf};
+use std::{fmt, io};
 
 use glomers_toolchains::from_here;
 use glomers_toolchains::program::Variant;
 
 /// A file or directory that is not graded.
-#[derive(Clone)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Omission {
     path: PathBuf,
     reason: String,
@@ -21,6 +21,10 @@ impl Omission {
     /// Whether `program` is at or below the omitted path.
     pub fn contains(&self, program: &Path) -> bool {
         Variant::find(program).is_ok_and(|variant| variant.source.starts_with(&self.path))
+    }
+
+    pub(super) fn unread(path: &Path, error: &io::Error) -> Omission {
+        Omission::new(path, format!("it cannot be read: {error}"))
     }
 
     pub(super) fn of_demos(directory: &Path) -> Omission {

@@ -99,6 +99,19 @@ fn editors_copies_are_neither_solutions_nor_omissions() {
     assert_eq!((found(&files), omitted(&files)), (vec!["echo".to_owned()], Vec::new()));
 }
 
+#[cfg(unix)]
+#[test]
+fn a_source_that_cannot_be_read_is_named() {
+    let directory = tempfile::tempdir().unwrap();
+    fs::write(directory.path().join("echo.py"), "'init_ok'").unwrap();
+    for name in ["kafka.py", "photo.png"] {
+        std::os::unix::fs::symlink("moved", directory.path().join(name)).unwrap();
+    }
+    let Discovery { candidates, omissions, .. } = Discovery::of(directory.path()).unwrap();
+    assert_eq!((candidates.len(), omissions.len()), (1, 1));
+    assert!(omissions[0].to_string().contains("kafka.py: it cannot be read: "), "{}", omissions[0]);
+}
+
 #[test]
 fn a_copy_of_maelstrom_and_unrelated_projects_are_not_solutions() {
     let files = [

@@ -1,14 +1,14 @@
 //! Reads the source files below a directory, and leaves out dependencies, build products and Maelstrom's own
 //! files.
 
-use std::fs;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use anyhow::{Context, Result, ensure};
 use glomers_campaign::project_file;
 use glomers_toolchains::{Language, program};
 
-use super::{PROTOCOL, foreign, maelstrom, scripts};
+use super::{Omission, PROTOCOL, foreign, maelstrom, scripts};
 
 /// The most directory entries that a search visits. A repository of solutions has hundreds. A home directory
 /// has far more, and is refused.
@@ -40,22 +40,22 @@ pub(super) struct Tree {
     /// The source directories of plugins. Their files are not among `sources`.
     pub plugins: Vec<PathBuf>,
     pub project_files: Vec<PathBuf>,
-    /// The directories of Maelstrom's own programs.
-    pub demos: Vec<PathBuf>,
+    /// The directories of Maelstrom's own programs, and whatever cannot be read.
+    pub omissions: Vec<Omission>,
 }
 
 impl Source {
-    pub fn read(path: &Path) -> Option<Source> {
-        let extension = path.extension().unwrap_or_default().to_str()?;
-        let is_wanted = ["", "mod", "toml"].contains(&extension) || is_source_extension(extension);
-        path.metadata().ok().filter(|file| is_wanted && file.is_file() && file.len() <= MAX_FILE_BYTES)?;
-        let text = encoding_rs::UTF_8.decode(&fs::read(path).ok()?).0.into_owned();
+    /// Returns `None` for a file that the search does not need.
+    fn read(path: &Path) -> io::Result<Option<Source>> {
+        let extension = path.extension().unwrap_or_default().to_string_lossy();
+        let is_wanted = ["", "mod", "toml"].contains(&&*extension) || is_source_extension(&extension);
+        if !is_wanted || path.metadata().is_ok_and(|file| !file.is_file() || file.len() > MAX_FILE_BYTES) {
+            return Ok(None);
+        }
+        let text = encoding_rs::UTF_8.decode(&fs::read(path)?).0.into_owned();
         let folded = text.replace('_', "").to_ascii_lowercase();
-        (!extension.is_empty() || text.starts_with("#!")).then(|| Source {
-            path: path.to_owned(),
-            text,
-            folded,
-        })
+        let is_source = !extension.is_empty() || text.starts_with("#!");
+        Ok(is_source.then(|| Source { path: path.to_owned(), text, folded }))
     }
 
     pub fn name(&self) -> &str {
@@ -99,7 +99,7 @@ impl Source {
 impl Tree {
     pub fn read(root: &Path) -> Result<Tree> {
         let root = dunce::canonicalize(root).with_context(|| format!("cannot find {}", root.display()))?;
-        let (mut files, mut plugins, mut demos, mut count) = (Vec::new(), Vec::new(), Vec::new(), 0);
+        let (mut files, mut plugins, mut omissions, mut count) = (Vec::new(), Vec::new(), Vec::new(), 0);
         let mut pending = vec![root.clone()];
         while let Some(directory) = pending.pop() {
             let is_plugin = is_plugin(&directory);
@@ -107,7 +107,9 @@ impl Tree {
                 files.push(directory.join(project_file::NAME));
                 plugins.push(directory.clone());
             }
-            for entry in fs::read_dir(&directory).into_iter().flatten().flatten() {
+            let entries = fs::read_dir(&directory)
+                .map_err(|error| omissions.push(Omission::unread(&directory, &error)));
+            for entry in entries.into_iter().flatten().flatten() {
                 count += 1;
                 ensure!(
                     count <= MAX_ENTRIES,
@@ -116,7 +118,7 @@ impl Tree {
                 );
                 let path = entry.path();
                 match path.is_dir() {
-                    true if maelstrom::is_demos(&path) => demos.push(path),
+                    true if maelstrom::is_demos(&path) => omissions.push(Omission::of_demos(&path)),
                     true if is_skipped(&path) => {}
                     true => pending.push(path),
                     false if maelstrom::is_internal(&path) || glomers_toolchains::is_editor_file(&path) => {}
@@ -133,9 +135,12 @@ impl Tree {
             .cloned()
             .collect();
         files.retain(|file| !plugins.iter().any(|plugin| file.starts_with(plugin)));
-        demos.sort();
-        let sources = files.iter().filter_map(|file| Source::read(file)).collect();
-        Ok(Tree { root, sources, plugins, project_files, demos })
+        let read = |file: &PathBuf| {
+            Source::read(file).map_err(|error| omissions.push(Omission::unread(file, &error))).ok()?
+        };
+        let sources = files.iter().filter_map(read).collect();
+        omissions.sort();
+        Ok(Tree { root, sources, plugins, project_files, omissions })
     }
 
     pub fn with_extension(&self, extensions: &'static [&str]) -> impl Iterator<Item = &Source> {
