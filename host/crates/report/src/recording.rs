@@ -139,11 +139,8 @@ impl Recording {
         let logs = about.nodes.iter().map(|node| read_log(folder, node));
         let (faults, logs) = (faults.into_owned(), logs.collect::<Result<_>>()?);
         let turns = read_turns(folder, about.nodes.len(), messages.len())?;
-        let why = folder.join(super::why::NAME).exists().then(|| read_json(folder, super::why::NAME));
-        let why = why
-            .transpose()?
-            .map(|it| it.parse().with_context(|| read_error(folder, super::why::NAME)))
-            .transpose()?;
+        let read_why = |name| read_json(folder, name)?.parse().with_context(|| read_error(folder, name));
+        let why = folder.join(super::why::NAME).exists().then(|| read_why(super::why::NAME)).transpose()?;
         let lifecycle =
             lifecycle.map_or_else(|| store::lifecycle::infer(&about, &faults, &results), Vec::from);
         Ok(Recording { about, results, history, messages, exchanges, faults, lifecycle, logs, turns, why })

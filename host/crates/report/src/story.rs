@@ -226,13 +226,13 @@ fn with_context(recording: &Recording, mut events: Vec<Event>) -> Vec<Event> {
     if recording.messages.has_segments() {
         events.extend(server_log::lines(recording, &period_ns));
     } else {
-        for timer in timeouts::lines(recording, &period_ns) {
+        for timeout in timeouts::lines(recording, &period_ns) {
             // A timeout precedes the messages that it causes.
             let is_earlier = |event: &Event| {
-                event.time_ns < timer.time_ns || event.time_ns == timer.time_ns && event.message.is_none()
+                event.time_ns < timeout.time_ns || event.time_ns == timeout.time_ns && event.message.is_none()
             };
             let place = events.iter().take_while(|event| is_earlier(event)).count();
-            events.insert(place, timer);
+            events.insert(place, timeout);
         }
     }
     events.sort_by_key(|event| event.time_ns);

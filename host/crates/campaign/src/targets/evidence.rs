@@ -10,7 +10,6 @@ use glomers_protocol::{excerpt, is_client};
 use glomers_report::findings::counted;
 use glomers_simulator::journal::Happening;
 use glomers_simulator::results::{Hop, late_replies, slowest_path};
-use glomers_simulator::workload::Descriptor;
 use glomers_simulator::{Run, Test};
 
 use super::{Figure, Target};
@@ -75,7 +74,7 @@ fn counts(run: &Run) -> Vec<String> {
 /// Describes the path of the value that reads have missed for the longest time. `checked` is the JSON result
 /// of the workload's checker.
 fn slowest_value(test: &Test, run: &Run, checked: &str) -> Option<Vec<String>> {
-    let add = Descriptor::named(test.workload.name())?.spread_request?;
+    let add = test.workload.descriptor()?.spread_request?;
     let checked: serde_json::Value = serde_json::from_str(checked).ok()?;
     let value = checked.pointer("/worst-stale/0/element")?.to_string();
     let Some(path) = slowest_path(run, &test.options.nodes, add, &value) else {

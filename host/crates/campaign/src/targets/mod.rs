@@ -45,8 +45,7 @@ impl Target {
         match self.figure {
             // Accept any workload component, because only a run can show whether it reports stable latencies.
             Figure::StableMedianMs | Figure::StableMaxMs => ensure!(
-                glomers_simulator::workload::Descriptor::named(name)
-                    .is_none_or(|it| it.spread_request.is_some()),
+                test.workload.descriptor().is_none_or(|it| it.spread_request.is_some()),
                 "--target {self}: the {name} workload has no stable latencies; only broadcast and g-set do"
             ),
             Figure::LatencyMaxMs(f) => {

@@ -3,7 +3,6 @@
 use glomers_report::diagnosis::labelled;
 use glomers_simulator::Test;
 use glomers_simulator::results::late_replies;
-use glomers_simulator::workload::Descriptor;
 
 use super::{Figure, Target, in_force};
 use crate::trial::Outcome;
@@ -12,10 +11,7 @@ use crate::trial::Outcome;
 pub fn help(targets: &[Target], test: &Test, Outcome { run, results, .. }: &Outcome) -> String {
     let is_missed = |it: &&Target| it.is_missed(results) && it.figure.of(results).is_finite();
     let missed = Vec::from_iter(in_force(targets).filter(is_missed).map(|it| it.figure));
-    let usual = remedy(
-        &missed,
-        Descriptor::named(test.workload.name()).is_some_and(|it| it.spread_request.is_some()),
-    );
+    let usual = remedy(&missed, test.workload.descriptor().is_some_and(|it| it.spread_request.is_some()));
     labelled(usual.map(|usual| late_replies(run).and_then(|it| it.remedy()).unwrap_or(usual.to_owned())))
 }
 

@@ -74,7 +74,7 @@ impl Definition {
     }
 
     /// The descriptor, if the workload is built in.
-    pub(crate) fn descriptor(&self) -> Option<&'static Descriptor> {
+    pub fn descriptor(&self) -> Option<&'static Descriptor> {
         match self {
             Definition::BuiltIn(name) => Descriptor::named(name),
             #[cfg(feature = "wasm")]
