@@ -612,3 +612,18 @@ func init() {
         assert!(screen.all.contains("operations") && !screen.all.contains("panic"), "{}", screen.all);
     });
 }
+
+#[test]
+#[ignore = "suite: js"]
+fn the_slowest_value_is_traced_unless_its_encoding_hides_it() {
+    with_language("js", |_| {
+        for (radix, expected) in [(10, "1 hop to reach the last node"), (2, "cannot be traced to every node")]
+        {
+            let mut project = Project::new("3b", "js");
+            let source = include_str!("advice/encoded.js").replace("RADIX = 10", &format!("RADIX = {radix}"));
+            fs::write(project.directory.join("plugin.js"), source).unwrap();
+            let screen = project.run("host test --seed 3 --time-limit 3 --target stable-max-ms=1", 1);
+            assert!(unwrapped(&screen.all).contains(expected), "{}", screen.all);
+        }
+    });
+}

@@ -91,6 +91,14 @@ fn text_that_was_saved_on_windows_is_told_with_the_remedy() {
 }
 
 #[test]
+fn a_carriage_return_after_an_interpreters_argument_is_named_if_the_node_fails() {
+    let run = program(b"#!/bin/sh -e\r\necho\r\n", 0o755);
+    let output = run.stdout() + &run.stderr();
+    assert_eq!(run.status(), 255, "{output}");
+    assert!(output.contains("has a Windows line ending (CRLF)"), "{output}");
+}
+
+#[test]
 fn what_is_no_program_is_called_what_it_is() {
     refused(&run(&std::env::temp_dir()), &["it is a directory; pass the executable in it"]);
     refused(&run(Path::new("/dev/null")), &["it is not a regular file"]);
