@@ -214,8 +214,8 @@ fn a_node_gets_no_value_in_a_format_that_appeared_after_its_admission() {
         for (node, kind) in [("n2", "find"), ("n2", "sell"), ("n3", "sell")] {
             let reply = cluster.ask(node, kind, 1);
             assert!(reply["code"] == 11 && reply.to_string().contains("does not read format 2"), "{reply}");
+            assert!(!output(&mut cluster.servers.host(&["cluster", "status"])).status.success(), "{node}");
         }
-        assert!(!output(&mut cluster.servers.host(&["cluster", "status"])).status.success());
         cluster.install('C', "--finish", 0);
         eventually("n2 finds the order", || cluster.ask("n2", "find", 1)["format"] == 2);
     });

@@ -193,7 +193,7 @@ impl Service {
         )
     }
 
-    fn refuse(&self, text: String) -> Failure {
+    pub(super) fn refuse(&self, text: String) -> Failure {
         if self.owner.health.lock().refused_buckets.insert(self.name.clone(), text.clone()).as_ref()
             != Some(&text)
         {

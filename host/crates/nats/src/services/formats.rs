@@ -67,9 +67,9 @@ impl Services {
     /// If the version reads a bucket that its predecessor did not, the node is healthy again at once, so that an
     /// upgrade does not blame it for the refusal.
     pub fn set_running_format(&self, format: DiskFormat) {
-        let refused: Vec<_> = self.stores().filter(|service| service.ensure_readable().is_err()).collect();
+        let refused: Vec<_> = self.stores().filter(|service| service.unread_format().is_some()).collect();
         *self.all[0].owner.format.lock() = format;
-        for service in refused.into_iter().filter(|service| service.ensure_readable().is_ok()) {
+        for service in refused.into_iter().filter(|service| service.unread_format().is_none()) {
             self.health.lock().refused_buckets.remove(&service.name);
         }
     }
@@ -140,11 +140,15 @@ impl Service {
         Ok(())
     }
 
-    /// Fails unless the running version reads each listed format.
-    pub(super) fn ensure_readable(&self) -> Result<(), Failure> {
+    fn unread_format(&self) -> Option<u32> {
         let (formats, running) = (self.formats(), self.owner.format.lock());
-        let Some(format) = formats.listed.iter().rfind(|it| !running.reads(**it)) else { return Ok(()) };
-        Err(Failure::Refused(format!(
+        formats.listed.iter().copied().rfind(|it| !running.reads(*it))
+    }
+
+    /// Fails, and marks the node as unhealthy, unless the running version reads each listed format.
+    pub(super) fn ensure_readable(&self) -> Result<(), Failure> {
+        let Some(format) = self.unread_format() else { return Ok(()) };
+        Err(self.refuse(format!(
             "the plugin does not read format {format} of the bucket {}; upgrade this node to a version that does",
             self.bucket_name
         )))
