@@ -115,19 +115,8 @@ impl FromStr for Strategies {
         let enabled =
             Strategy::ALL.into_iter().filter(|strategy| names.contains(&strategy.as_str())).collect();
         let strategies = Strategies { enabled, ..Strategies::default() };
-        match [
-            Strategy::Triggers,
-            Strategy::Holds,
-            Strategy::Continuations,
-            Strategy::Overlaps,
-            Strategy::Requests,
-            Strategy::Clients,
-            Strategy::Outages,
-            Strategy::Messages,
-        ]
-        .into_iter()
-        .find(|strategy| strategies.contain(*strategy))
-        {
+        let needs_rounds = |strategy: &Strategy| !matches!(strategy, Strategy::Rounds | Strategy::Restarts);
+        match Strategy::ALL.into_iter().filter(needs_rounds).find(|strategy| strategies.contain(*strategy)) {
             Some(strategy) if !strategies.contain(Strategy::Rounds) => {
                 Err(format!("`{}` needs the strategy `rounds`; add it", strategy.as_str()))
             }

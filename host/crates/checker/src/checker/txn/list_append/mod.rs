@@ -252,32 +252,15 @@ impl Explainer for Appends<'_, '_> {
     }
 
     fn because(&self, dependency: Dependency, step: &DataStep, a: &str, b: &str) -> String {
-        let DataStep { key, value, .. } = step;
         let next = step.next_value.clone().unwrap_or_default();
+        let (key, value, next) = (step.key.told(), step.value.told(), next.told());
         match dependency {
-            Dependency::Ww => format!(
-                "{b} appended {next} after {a} appended {value} to key {key}",
-                next = next.told(),
-                value = value.told(),
-                key = key.told()
-            ),
-            Dependency::Wr => format!(
-                "{b} observed {a}'s append of {value} to key {key}",
-                value = value.told(),
-                key = key.told()
-            ),
-            _ if value.is_null() => {
-                format!(
-                    "{a} observed the initial state of key {key}, to which {b} appended {next}",
-                    key = key.told(),
-                    next = next.told()
-                )
+            Dependency::Ww => format!("{b} appended {next} after {a} appended {value} to key {key}"),
+            Dependency::Wr => format!("{b} observed {a}'s append of {value} to key {key}"),
+            _ if step.value.is_null() => {
+                format!("{a} observed the initial state of key {key}, to which {b} appended {next}")
             }
-            _ => format!(
-                "{a} did not observe {b}'s append of {next} to key {key}",
-                next = next.told(),
-                key = key.told()
-            ),
+            _ => format!("{a} did not observe {b}'s append of {next} to key {key}"),
         }
     }
 }

@@ -324,27 +324,17 @@ impl Explainer for Registers<'_, '_> {
     }
 
     fn because(&self, dependency: Dependency, step: &DataStep, a: &str, b: &str) -> String {
-        let DataStep { key, value, .. } = step;
         let next = step.next_value.clone().unwrap_or_default();
+        let (key, value, next) = (step.key.told(), step.value.told(), next.told());
         match dependency {
-            Dependency::Wr => format!(
-                "{a} wrote key {key} = {value}, which was read by {b}",
-                key = key.told(),
-                value = value.told()
-            ),
+            Dependency::Wr => format!("{a} wrote key {key} = {value}, which was read by {b}"),
             Dependency::Ww => {
                 format!(
-                    "{a} set key {key} to {value}, and {b} set it to {next}, which came later in the version order",
-                    key = key.told(),
-                    value = value.told(),
-                    next = next.told()
+                    "{a} set key {key} to {value}, and {b} set it to {next}, which came later in the version order"
                 )
             }
             _ => format!(
-                "{a} read key {key} = {value}, and {b} set it to {next}, which came later in the version order",
-                key = key.told(),
-                value = value.told(),
-                next = next.told()
+                "{a} read key {key} = {value}, and {b} set it to {next}, which came later in the version order"
             ),
         }
     }
