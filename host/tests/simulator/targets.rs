@@ -49,6 +49,17 @@ fn batching_misses_a_latency_target_that_flooding_meets() {
 }
 
 #[test]
+fn a_workload_component_gets_the_route_of_its_slowest_value() {
+    let load = LOAD.replace("-w broadcast", "--plugin g-set --target stable-max-ms=1");
+    let [built_in, component] = ["g-set", "g-set-workload"].map(|workload| {
+        let run = test(&format!("-w {workload} {load}"));
+        assert_prints(&run, 1, &["the slowest value, ", "- route: "]);
+        run.stdout().lines().find(|line| line.contains("- route: ")).map(str::to_owned)
+    });
+    assert_eq!(built_in, component);
+}
+
+#[test]
 fn a_long_path_is_summarized() {
     let run = test(&format!("{} {FLOOD} --target stable-median-ms=1", LOAD.replace("count 5", "count 25")));
     assert_prints(&run, 1, &["24 hops", "- route: ", " -> ... -> "]);

@@ -74,9 +74,9 @@ fn counts(run: &Run) -> Vec<String> {
 /// Describes the path of the value that reads have missed for the longest time. `checked` is the JSON result
 /// of the workload's checker.
 fn slowest_value(test: &Test, run: &Run, checked: &str) -> Option<Vec<String>> {
-    let add = test.workload.descriptor()?.spread_request?;
     let checked: serde_json::Value = serde_json::from_str(checked).ok()?;
     let value = checked.pointer("/worst-stale/0/element")?.to_string();
+    let add = &run.history.invocations().find(|op| op.value.to_string() == value)?.f;
     let Some(path) = slowest_path(run, &test.options.nodes, add, &value) else {
         return Some(vec![format!(
             "the slowest value, {}, cannot be traced to every node, as in a range or a bitmap",
