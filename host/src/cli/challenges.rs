@@ -60,8 +60,8 @@ pub(super) struct Arguments {
 
     /// Test this Maelstrom program in the simulator.
     ///
-    /// Takes a source directory, a source file or a WASI command. `./cmd/...` stands for all programs below a
-    /// directory. Can be repeated. Pass the program's arguments after `--`.
+    /// Takes a source directory, a source file or a WASI command. `./cmd/...` searches a directory for
+    /// programs. Can be repeated. Pass the program's arguments after `--`.
     #[arg(long, value_name = "PATH")]
     program: Vec<PathBuf>,
 

@@ -330,6 +330,22 @@ fn a_wrong_pin_is_named_and_its_file_is_left_alone() {
 }
 
 #[test]
+#[ignore = "suite: js-programs"]
+fn a_linked_solution_is_named_by_every_search_and_graded_when_given() {
+    with_language("js", |_| {
+        let repository = Repository::with(&[("echo.js", ECHO)]);
+        let outside = Repository::with(&[("main.js", BROADCAST)]);
+        std::os::unix::fs::symlink(outside.path(), repository.path().join("3a")).unwrap();
+        for words in ["", "--program ./..."] {
+            let (_, notes) = repository.run_in(".", words, 0);
+            assert!(notes.contains("skipping 3a: it is a link"), "{words}: {notes}");
+        }
+        let (_, notes) = repository.run_in(".", "--program ./... --program 3a", 0);
+        assert!(notes.contains("2 of 2 pass") && !notes.contains("skipping"), "{notes}");
+    });
+}
+
+#[test]
 fn another_language_gets_its_table_from_commands() {
     let repository = Repository::with(&[("src/Node.java", "String type = \"init_ok\";")]);
     fs::remove_file(repository.path().join("lib/node.js")).unwrap();

@@ -193,7 +193,7 @@ impl<'s> Assignment<'s> {
                 (_, Some(Some(probes))) if probes.handled().is_empty() => {
                     format!("it does not handle the requests of any challenge; echo: {}", probes.first_reason)
                 }
-                _ => "other programs are named or pinned for its challenges".to_owned(),
+                _ => "its challenges are not requested, or have other solutions".to_owned(),
             }
         };
         let is_missing = |number: u8| {

@@ -54,7 +54,13 @@ impl Selection {
     pub fn of(origin: &Origin, requested: &[&'static Challenge], work: Work<'_>) -> Result<Selection> {
         match origin {
             Origin::Bundled => fixed(requested, Solution::bundled, work),
-            Origin::Given(solutions) => given(solutions, requested, work),
+            Origin::Given(solutions) => {
+                let (mut candidates, mut omissions) = (Vec::new(), Vec::new());
+                for solution in solutions {
+                    candidates.extend(expanded(solution, work.frontend, &mut omissions)?);
+                }
+                Ok(given(candidates, requested, work)?.noting(&omissions, requested))
+            }
             Origin::Repository => repository(requested, work),
         }
     }
@@ -90,6 +96,14 @@ impl Selection {
         }
     }
 
+    /// Adds a note for each omission that holds none of the selected solutions.
+    fn noting(mut self, omissions: &[Omission], requested: &[&'static Challenge]) -> Selection {
+        let used = || self.entries.iter().flat_map(|entry| &entry.solution).filter_map(Solution::path);
+        let omissions = Vec::from_iter(omissions.iter().filter(|it| !used().any(|path| it.contains(path))));
+        self.note_skipped(omissions.iter().map(ToString::to_string), requested);
+        self
+    }
+
     /// Fails with the first build error.
     fn require_built(self) -> Result<Selection> {
         for Entry { challenge, obstacle, .. } in &self.entries {
@@ -118,17 +132,14 @@ fn fixed(
         .require_built()
 }
 
-fn given(solutions: &[Solution], requested: &[&'static Challenge], work: Work<'_>) -> Result<Selection> {
-    let mut candidates = Vec::new();
-    for solution in solutions {
-        candidates.extend(expanded(solution, work.frontend)?);
-    }
+fn given(
+    mut candidates: Vec<Candidate>,
+    requested: &[&'static Challenge],
+    work: Work<'_>,
+) -> Result<Selection> {
     let [only] = &mut candidates[..] else {
-        return Ok(Selection::assigned(
-            &Assignment::new(Vec::new(), candidates, work.slots, work.frontend),
-            requested,
-            work,
-        ));
+        let assignment = Assignment::new(Vec::new(), candidates, work.slots, work.frontend);
+        return Ok(Selection::assigned(&assignment, requested, work));
     };
     let solution = only.solution.clone();
     if !requested.is_empty() {
@@ -145,7 +156,11 @@ fn given(solutions: &[Solution], requested: &[&'static Challenge], work: Work<'_
 }
 
 /// Expands a path from the command line to the program at that path, or to the programs below it.
-fn expanded(solution: &Solution, frontend: &dyn Frontend) -> Result<Vec<Candidate>> {
+fn expanded(
+    solution: &Solution,
+    frontend: &dyn Frontend,
+    omissions: &mut Vec<Omission>,
+) -> Result<Vec<Candidate>> {
     let itself = || vec![Candidate::of(solution.clone())];
     let Solution::Program { path, arguments, env } = solution else { return Ok(itself()) };
     let is_pattern = path.ends_with("...");
@@ -157,7 +172,11 @@ fn expanded(solution: &Solution, frontend: &dyn Frontend) -> Result<Vec<Candidat
     let mut found = match discovery::variants_of(path) {
         Some(variants) => variants,
         None if !is_pattern && (!directory.is_dir() || builds()) => return Ok(itself()),
-        None => Discovery::of(&directory)?.candidates,
+        None => {
+            let found = Discovery::of(&directory)?;
+            omissions.extend(found.omissions);
+            found.candidates
+        }
     };
     for candidate in &mut found {
         if let Solution::Program { arguments: own_arguments, env: own_env, .. } = &mut candidate.solution {
@@ -166,9 +185,7 @@ fn expanded(solution: &Solution, frontend: &dyn Frontend) -> Result<Vec<Candidat
     }
     found.retain(|candidate| !matches!(candidate.solution, Solution::Plugin { .. }));
     match &found[..] {
-        [] if is_pattern => {
-            bail!("{} matches no Maelstrom program in Go, Rust, Python or JavaScript", path.display())
-        }
+        [] if is_pattern => Err(no_solution(omissions, &[]).context(path.display().to_string())),
         // Keep the path, so that its build reports the error with advice.
         [] => Ok(itself()),
         [only] if only.foreign.is_some() => Ok(itself()),
@@ -225,12 +242,7 @@ fn repository(requested: &[&'static Challenge], work: Work<'_>) -> Result<Select
         Vec::from_iter(refused.filter_map(|it| Some((it.clone(), refusal(it, top, work.frontend)?))));
     let assignment = Assignment::new(pinned, candidates, work.slots, work.frontend);
     refused.into_iter().for_each(|(solution, reason)| assignment.refuse(solution, reason));
-    let mut selection = Selection::assigned(&assignment, requested, work);
-    let pins: Vec<_> =
-        selection.entries.iter().flat_map(|entry| &entry.solution).filter_map(Solution::path).collect();
-    let omissions: Vec<_> =
-        omissions.iter().filter(|omission| !pins.iter().any(|pin| omission.contains(pin))).collect();
-    selection.note_skipped(omissions.iter().map(ToString::to_string), requested);
+    let mut selection = Selection::assigned(&assignment, requested, work).noting(&omissions, requested);
     selection.notes.extend(advice.filter(|_| requested.is_empty()));
     if selection.entries.iter().all(|entry| entry.solution.is_none() || entry.claim == Claim::Borrowed)
         && requested.is_empty()
@@ -267,7 +279,7 @@ fn no_solution(omissions: &[Omission], requested: &[&'static Challenge]) -> anyh
     let first = requested.first().unwrap_or(&&CHALLENGES[0]).id;
     anyhow!(
         "found no solution, so nothing was tested.{}{list}\n\
-         The search skips tests, links, hidden directories, and those of dependencies or build output.\n\
+         The search skips tests, hidden directories, and those of dependencies or build output.\n\
          Name your program with --program PATH or --bin FILE, or start one: {HOST} new --challenge {first}",
         if list.is_empty() { "" } else { " These are not graded:" }
     )

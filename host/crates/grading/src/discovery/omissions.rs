@@ -1,7 +1,7 @@
 //! The programs that the search has found but does not grade, and why.
 
+use std::fmt;
 use std::path::{Path, PathBuf};
-use std::{fmt, io};
 
 use glomers_toolchains::from_here;
 use glomers_toolchains::program::Variant;
@@ -20,10 +20,11 @@ impl Omission {
 
     /// Whether `program` is at or below the omitted path.
     pub fn contains(&self, program: &Path) -> bool {
-        Variant::find(program).is_ok_and(|variant| variant.source.starts_with(&self.path))
+        let path = dunce::canonicalize(&self.path).unwrap_or_else(|_| self.path.clone());
+        Variant::find(program).is_ok_and(|variant| variant.source.starts_with(path))
     }
 
-    pub(super) fn unread(path: &Path, error: &io::Error) -> Omission {
+    pub(super) fn unread(path: &Path, error: &anyhow::Error) -> Omission {
         Omission::new(path, format!("it cannot be read: {error}"))
     }
 

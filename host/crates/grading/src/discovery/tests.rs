@@ -113,6 +113,55 @@ fn a_source_that_cannot_be_read_is_named() {
 }
 
 #[test]
+fn a_large_source_is_read_and_one_past_the_limit_is_named() {
+    let padded = |start: &str, bytes: usize| format!("{start}\n{}\n'init_ok'", " ".repeat(bytes));
+    let (script, module) = (padded("#!/usr/bin/env python3", 600_000), padded("", 600_000));
+    let past_limit = padded("", 16 << 20);
+    let files = [("echo", &*script), ("ids.py", &module), ("kafka.py", &past_limit), ("binary", &past_limit)];
+    assert_eq!(found(&files), ["echo", "ids.py"]);
+    assert_eq!(omitted(&files), ["kafka.py"]);
+}
+
+#[test]
+fn only_a_store_of_runs_is_skipped_for_its_entry_latest() {
+    let files = [
+        ("broadcast/3b.py", "'init_ok'"),
+        ("broadcast/latest", ""),
+        ("kafka/latest/5a.py", "'init_ok'"),
+        ("runs/latest/node-logs/n0.log", ""),
+        ("runs/echo.py", "'init_ok'"),
+    ];
+    assert_eq!(found(&files), ["broadcast/3b.py", "kafka/latest/5a.py"]);
+}
+
+#[cfg(unix)]
+#[test]
+fn a_link_to_a_directory_is_named_unless_that_directory_is_searched() {
+    let directory = tempfile::tempdir().unwrap();
+    for path in ["outside", "project/broadcast/3b", "project/.drafts/5a", "project/store"] {
+        fs::create_dir_all(directory.path().join(path)).unwrap();
+        fs::write(directory.path().join(path).join("main.py"), "'init_ok'").unwrap();
+    }
+    let root = directory.path().join("project");
+    for (link, target) in [
+        ("3c", "../outside"),
+        ("5a", ".drafts/5a"),
+        ("broadcast/latest", "3b"),
+        ("broadcast/top", ".."),
+        ("node_modules", "../outside"),
+        ("store/latest", "deleted"),
+    ] {
+        std::os::unix::fs::symlink(target, root.join(link)).unwrap();
+    }
+    let Discovery { candidates, omissions, .. } = Discovery::of(&root).unwrap();
+    assert_eq!((candidates.len(), omissions.len()), (1, 2));
+    assert!(candidates[0].solution.to_string().ends_with("broadcast/3b/main.py"));
+    for (omission, name) in omissions.iter().zip(["3c", "5a"]) {
+        assert!(omission.to_string().contains(&format!("project/{name}: it is a link")), "{omission}");
+    }
+}
+
+#[test]
 fn a_copy_of_maelstrom_and_unrelated_projects_are_not_solutions() {
     let files = [
         ("maelstrom/lib/maelstrom.jar", ""),

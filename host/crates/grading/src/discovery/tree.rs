@@ -1,6 +1,7 @@
 //! Reads the source files below a directory, and leaves out dependencies, build products and Maelstrom's own
 //! files.
 
+use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
@@ -14,8 +15,8 @@ use super::{Omission, PROTOCOL, foreign, maelstrom, scripts};
 /// has far more, and is refused.
 const MAX_ENTRIES: usize = 50_000;
 
-/// The size limit of a source file. Larger files are assumed to be generated.
-pub(super) const MAX_FILE_BYTES: u64 = 512 << 10;
+/// The size limit of a source file.
+const MAX_FILE_BYTES: u64 = 16 << 20;
 
 /// Directories of other people's code, and of generated code.
 const SKIPPED: [&str; 7] = ["vendor", "testdata", "target", "dist", "_build", "deps", "obj"];
@@ -40,22 +41,27 @@ pub(super) struct Tree {
     /// The source directories of plugins. Their files are not among `sources`.
     pub plugins: Vec<PathBuf>,
     pub project_files: Vec<PathBuf>,
-    /// The directories of Maelstrom's own programs, and whatever cannot be read.
+    /// The directories of Maelstrom's own programs, links to directories, and whatever cannot be read.
     pub omissions: Vec<Omission>,
 }
 
 impl Source {
     /// Returns `None` for a file that the search does not need.
-    fn read(path: &Path) -> io::Result<Option<Source>> {
+    fn read(path: &Path) -> Result<Option<Source>> {
         let extension = path.extension().unwrap_or_default().to_string_lossy();
         let is_wanted = ["", "mod", "toml"].contains(&&*extension) || is_source_extension(&extension);
-        if !is_wanted || path.metadata().is_ok_and(|file| !file.is_file() || file.len() > MAX_FILE_BYTES) {
+        let text_of = |limit: u64| -> io::Result<String> {
+            let mut bytes = Vec::new();
+            fs::File::open(path)?.take(limit).read_to_end(&mut bytes)?;
+            Ok(encoding_rs::UTF_8.decode(&bytes).0.into_owned())
+        };
+        if !is_wanted || !path.metadata()?.is_file() || extension.is_empty() && !text_of(8)?.starts_with("#!")
+        {
             return Ok(None);
         }
-        let text = encoding_rs::UTF_8.decode(&fs::read(path)?).0.into_owned();
-        let folded = text.replace('_', "").to_ascii_lowercase();
-        let is_source = !extension.is_empty() || text.starts_with("#!");
-        Ok(is_source.then(|| Source { path: path.to_owned(), text, folded }))
+        ensure!(path.metadata()?.len() <= MAX_FILE_BYTES, "it has more than {} MiB", MAX_FILE_BYTES >> 20);
+        let text = text_of(MAX_FILE_BYTES)?;
+        Ok(Some(Source { path: path.to_owned(), folded: text.replace('_', "").to_ascii_lowercase(), text }))
     }
 
     pub fn name(&self) -> &str {
@@ -100,7 +106,7 @@ impl Tree {
     pub fn read(root: &Path) -> Result<Tree> {
         let root = dunce::canonicalize(root).with_context(|| format!("cannot find {}", root.display()))?;
         let (mut files, mut plugins, mut omissions, mut count) = (Vec::new(), Vec::new(), Vec::new(), 0);
-        let mut pending = vec![root.clone()];
+        let (mut pending, mut searched, mut links) = (vec![root.clone()], Vec::new(), Vec::new());
         while let Some(directory) = pending.pop() {
             let is_plugin = is_plugin(&directory);
             if is_plugin {
@@ -108,8 +114,9 @@ impl Tree {
                 plugins.push(directory.clone());
             }
             let entries = fs::read_dir(&directory)
-                .map_err(|error| omissions.push(Omission::unread(&directory, &error)));
-            for entry in entries.into_iter().flatten().flatten() {
+                .and_then(|entries| entries.take(MAX_ENTRIES + 1).collect::<io::Result<Vec<_>>>())
+                .map_err(|error| omissions.push(Omission::unread(&directory, &error.into())));
+            for entry in entries.unwrap_or_default() {
                 count += 1;
                 ensure!(
                     count <= MAX_ENTRIES,
@@ -120,12 +127,18 @@ impl Tree {
                 match path.is_dir() {
                     true if maelstrom::is_demos(&path) => omissions.push(Omission::of_demos(&path)),
                     true if is_skipped(&path) => {}
+                    true if path.is_symlink() => links.push(path),
                     true => pending.push(path),
                     false if maelstrom::is_internal(&path) || glomers_toolchains::is_editor_file(&path) => {}
                     false => files.push(path),
                 }
             }
+            searched.push(directory);
         }
+        // A link can form a cycle or leave the repository, so the search does not follow it.
+        links.retain(|link| !dunce::canonicalize(link).is_ok_and(|target| searched.contains(&target)));
+        let link = "it is a link; to grade a program there, pass it to --program";
+        omissions.extend(links.iter().map(|path| Omission::new(path, link)));
         files.sort_by_cached_key(|file| (file.components().count(), file.clone()));
         files.dedup();
         plugins.sort();
@@ -164,15 +177,15 @@ fn belongs_to_tool(directory: &Path) -> bool {
         || TOOL_MARKERS.iter().any(|marker| directory.join(marker).exists())
 }
 
-/// A directory with an entry `latest` is a store of runs, and a link could form a cycle.
+/// Whether a directory holds other people's code, generated files, or stored runs.
 fn is_skipped(directory: &Path) -> bool {
     let name = directory.file_name().unwrap_or_default().to_string_lossy();
     belongs_to_tool(directory)
         || maelstrom::is_internal(directory)
-        || directory.join("latest").symlink_metadata().is_ok()
+        || directory.join("latest/node-logs").is_dir()
+        || name == "store" && directory.join("latest").is_symlink()
         || name.starts_with('.')
         || SKIPPED.contains(&&*name)
-        || directory.is_symlink()
 }
 
 /// Whether a directory holds the source of a node plugin. Ordinary projects have `go.mod` and `Cargo.toml`
