@@ -336,7 +336,7 @@ fn a_linked_solution_is_named_by_every_search_and_graded_when_given() {
         let repository = Repository::with(&[("echo.js", ECHO)]);
         let outside = Repository::with(&[("main.js", BROADCAST)]);
         std::os::unix::fs::symlink(outside.path(), repository.path().join("3a")).unwrap();
-        for words in ["", "--program ./..."] {
+        for words in ["", "1", "--program ./...", "1 --program ./..."] {
             let (_, notes) = repository.run_in(".", words, 0);
             assert!(notes.contains("skipping 3a: it is a link"), "{words}: {notes}");
         }

@@ -84,23 +84,26 @@ impl Selection {
         assignment.place_broken(&mut entries).iter().for_each(work.submit);
         let unused = assignment.unused(&entries);
         let mut selection = Selection { entries, ..Selection::default() };
-        selection
-            .note_skipped(unused.iter().map(|(solution, reason)| format!("{solution}: {reason}")), requested);
-        selection
-    }
-
-    /// Adds a note for each skipped program, unless the user has named challenges and each has a solution.
-    fn note_skipped(&mut self, skipped: impl Iterator<Item = String>, requested: &[&'static Challenge]) {
-        if requested.is_empty() || self.entries.iter().any(|entry| entry.solution.is_none()) {
-            self.notes.extend(skipped.map(|text| format!("skipping {text}")));
+        if !selection.answers(requested) {
+            selection
+                .notes
+                .extend(unused.iter().map(|(solution, reason)| format!("skipping {solution}: {reason}")));
         }
+        selection
     }
 
-    /// Adds a note for each omission that holds none of the selected solutions.
+    /// Whether the user has named challenges and each has a solution. Other programs then need no note.
+    fn answers(&self, requested: &[&'static Challenge]) -> bool {
+        !requested.is_empty() && self.entries.iter().all(|entry| entry.solution.is_some())
+    }
+
+    /// Adds notes for the omissions that hold none of the selected solutions.
     fn noting(mut self, omissions: &[Omission], requested: &[&'static Challenge]) -> Selection {
+        let is_answered = self.answers(requested);
         let used = || self.entries.iter().flat_map(|entry| &entry.solution).filter_map(Solution::path);
-        let omissions = Vec::from_iter(omissions.iter().filter(|it| !used().any(|path| it.contains(path))));
-        self.note_skipped(omissions.iter().map(ToString::to_string), requested);
+        let is_notable =
+            |it: &&Omission| (it.is_unread || !is_answered) && !used().any(|path| it.contains(path));
+        self.notes.extend(omissions.iter().filter(is_notable).map(|omission| format!("skipping {omission}")));
         self
     }
 

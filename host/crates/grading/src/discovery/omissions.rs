@@ -11,11 +11,13 @@ use glomers_toolchains::program::Variant;
 pub(crate) struct Omission {
     path: PathBuf,
     reason: String,
+    /// Whether the search has not seen the contents, which may solve any challenge.
+    pub is_unread: bool,
 }
 
 impl Omission {
     pub(super) fn new(path: &Path, reason: impl Into<String>) -> Omission {
-        Omission { path: path.to_owned(), reason: reason.into() }
+        Omission { path: path.to_owned(), reason: reason.into(), is_unread: false }
     }
 
     /// Whether `program` is at or below the omitted path.
@@ -25,7 +27,12 @@ impl Omission {
     }
 
     pub(super) fn unread(path: &Path, error: &anyhow::Error) -> Omission {
-        Omission::new(path, format!("it cannot be read: {error}"))
+        Omission { is_unread: true, ..Omission::new(path, format!("it cannot be read: {error}")) }
+    }
+
+    pub(super) fn of_link(path: &Path) -> Omission {
+        let reason = "it is a link; to grade a program there, pass it to --program";
+        Omission { is_unread: true, ..Omission::new(path, reason) }
     }
 
     pub(super) fn of_demos(directory: &Path) -> Omission {

@@ -123,22 +123,24 @@ fn a_large_source_is_read_and_one_past_the_limit_is_named() {
 }
 
 #[test]
-fn only_a_store_of_runs_is_skipped_for_its_entry_latest() {
+fn stored_runs_are_skipped_and_the_solutions_beside_them_are_not() {
     let files = [
         ("broadcast/3b.py", "'init_ok'"),
         ("broadcast/latest", ""),
         ("kafka/latest/5a.py", "'init_ok'"),
-        ("runs/latest/node-logs/n0.log", ""),
-        ("runs/echo.py", "'init_ok'"),
+        ("store/echo/20240101T101010.000Z/echo.py", "'init_ok'"),
+        ("store/echo/20240101T101010.123-0500/echo.py", "'init_ok'"),
+        ("store/echo/20240101/echo.py", "'init_ok'"),
+        ("store/latest", ""),
     ];
-    assert_eq!(found(&files), ["broadcast/3b.py", "kafka/latest/5a.py"]);
+    assert_eq!(found(&files), ["broadcast/3b.py", "kafka/latest/5a.py", "store/echo/20240101/echo.py"]);
 }
 
 #[cfg(unix)]
 #[test]
 fn a_link_to_a_directory_is_named_unless_that_directory_is_searched() {
     let directory = tempfile::tempdir().unwrap();
-    for path in ["outside", "project/broadcast/3b", "project/.drafts/5a", "project/store"] {
+    for path in ["outside", "project/broadcast/3b", "project/.drafts/5a"] {
         fs::create_dir_all(directory.path().join(path)).unwrap();
         fs::write(directory.path().join(path).join("main.py"), "'init_ok'").unwrap();
     }
@@ -149,7 +151,7 @@ fn a_link_to_a_directory_is_named_unless_that_directory_is_searched() {
         ("broadcast/latest", "3b"),
         ("broadcast/top", ".."),
         ("node_modules", "../outside"),
-        ("store/latest", "deleted"),
+        ("latest", "echo/20240101T101010.000Z"),
     ] {
         std::os::unix::fs::symlink(target, root.join(link)).unwrap();
     }

@@ -125,6 +125,7 @@ impl Tree {
                 );
                 let path = entry.path();
                 match path.is_dir() {
+                    _ if is_run(&path) => {}
                     true if maelstrom::is_demos(&path) => omissions.push(Omission::of_demos(&path)),
                     true if is_skipped(&path) => {}
                     true if path.is_symlink() => links.push(path),
@@ -137,8 +138,7 @@ impl Tree {
         }
         // A link can form a cycle or leave the repository, so the search does not follow it.
         links.retain(|link| !dunce::canonicalize(link).is_ok_and(|target| searched.contains(&target)));
-        let link = "it is a link; to grade a program there, pass it to --program";
-        omissions.extend(links.iter().map(|path| Omission::new(path, link)));
+        omissions.extend(links.iter().map(|link| Omission::of_link(link)));
         files.sort_by_cached_key(|file| (file.components().count(), file.clone()));
         files.dedup();
         plugins.sort();
@@ -177,13 +177,18 @@ fn belongs_to_tool(directory: &Path) -> bool {
         || TOOL_MARKERS.iter().any(|marker| directory.join(marker).exists())
 }
 
-/// Whether a directory holds other people's code, generated files, or stored runs.
+/// Whether a path is a stored run, which the host and Maelstrom name after its time, or a link to one.
+fn is_run(path: &Path) -> bool {
+    let run = path.read_link().unwrap_or_else(|_| path.to_owned());
+    let name = run.file_name().unwrap_or_default().to_string_lossy();
+    name.replace(|letter: char| letter.is_ascii_digit(), "0").starts_with("00000000T000000.000")
+}
+
+/// Whether a directory holds other people's code or generated files.
 fn is_skipped(directory: &Path) -> bool {
     let name = directory.file_name().unwrap_or_default().to_string_lossy();
     belongs_to_tool(directory)
         || maelstrom::is_internal(directory)
-        || directory.join("latest/node-logs").is_dir()
-        || name == "store" && directory.join("latest").is_symlink()
         || name.starts_with('.')
         || SKIPPED.contains(&&*name)
 }
