@@ -346,6 +346,17 @@ fn a_linked_solution_is_named_by_every_search_and_graded_when_given() {
 }
 
 #[test]
+fn a_pattern_without_a_solution_names_what_it_skipped() {
+    let (repository, outside) = (Repository::with(&[("cmd/notes.txt", "")]), Repository::with(&[]));
+    std::os::unix::fs::symlink(outside.path(), repository.path().join("cmd/echo")).unwrap();
+    let (_, error) = repository.run_in(".", "--program ./cmd/...", 254);
+    assert!(
+        error.contains("./cmd/...: found no solution") && error.contains("cmd/echo: it is a link"),
+        "{error}"
+    );
+}
+
+#[test]
 fn another_language_gets_its_table_from_commands() {
     let repository = Repository::with(&[("src/Node.java", "String type = \"init_ok\";")]);
     fs::remove_file(repository.path().join("lib/node.js")).unwrap();

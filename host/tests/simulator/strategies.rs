@@ -148,3 +148,23 @@ fn junit_reports_count_what_passed_and_what_failed() {
         );
     }
 }
+
+#[test]
+fn every_strategy_but_restarts_needs_rounds() {
+    let run = |list: &str| {
+        test(&format!(
+            "-w echo --plugin echo --swarm --strategies={list} --time-limit 1 --seed 1 --no-report"
+        ))
+    };
+    let refusal = |name: &str| format!("`{name}` needs the strategy `rounds`");
+    for name in
+        ["triggers", "holds", "continuations", "overlaps", "requests", "clients", "outages", "messages"]
+    {
+        let stderr = run(&format!("restarts,{name}")).stderr();
+        assert!(stderr.contains(&refusal(name)), "{stderr}");
+    }
+    for list in ["restarts", "rounds", "holds,rounds"] {
+        let accepted = run(list);
+        assert!(accepted.stdout().contains("echo on "), "{list}: {}", accepted.stderr());
+    }
+}
