@@ -1,6 +1,8 @@
 //! `host hunt`: searches for failing runs with randomized faults and configurations.
 
 mod limits;
+#[cfg(test)]
+mod tests;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -11,6 +13,7 @@ use std::time::Duration;
 use anyhow::{Result, bail, ensure};
 use clap::Args;
 use glomers_campaign::counterexample::why_large;
+use glomers_campaign::default_budget;
 use glomers_campaign::sweep_coverage::Coverage;
 use glomers_campaign::trial::provenance::Cause;
 use glomers_campaign::trial::scenario::Scenario;
@@ -53,8 +56,8 @@ const SUITE: &str = "host hunt";
 pub(super) struct Arguments {
     /// Time limit for the search, including its preparation and shrinking.
     ///
-    /// Takes a duration such as `30s` or `10m`. Defaults to 60s, or 5m for a server. The first build does not
-    /// count towards the limit.
+    /// Takes a duration such as `30s` or `10m`. Defaults to 60s, or 5m for a server. With --runs or --events,
+    /// there is no default limit. The first build does not count towards the limit.
     #[arg(long = "for", value_name = "TIME", value_parser = duration, help_heading = "Hunt")]
     budget: Option<Duration>,
 
@@ -92,6 +95,11 @@ pub(super) struct Arguments {
 
     #[command(flatten)]
     pub test: host_test::Arguments,
+}
+
+/// The time limit, or `None` for the subject's default. A count alone gives the same runs on every machine.
+fn time_limit(arguments: &Arguments) -> Option<Duration> {
+    arguments.budget.or(arguments.runs.or(arguments.events).map(|_| Duration::MAX))
 }
 
 pub(super) fn run(arguments: &Arguments) -> ExitCode {
@@ -134,7 +142,7 @@ fn prepare(arguments: &Arguments) -> Result<(host_test::Arguments, Plan, Option<
         );
     }
     let report = Report::begin(test.junit.as_deref(), SUITE)?;
-    let plan = test.plan_within(Goal::Hunt, arguments.budget)?;
+    let plan = test.plan_within(Goal::Hunt, time_limit(arguments))?;
     let mut flags = host_test::Arguments { spec: plan.spec.clone(), ..test.clone() };
     let code = CodeCoverage::prepare(&flags, &plan.trial)?;
     flags.coverage = None;
@@ -149,8 +157,8 @@ fn hunt(
     code: Option<&CodeCoverage>,
     report: Report,
 ) -> Result<ExitCode> {
-    let &Arguments { budget, runs, events, first, shard, .. } = arguments;
-    let budget = budget.unwrap_or_else(|| super::shrink::default_budget(plan));
+    let &Arguments { runs, events, first, shard, .. } = arguments;
+    let budget = time_limit(arguments).unwrap_or_else(|| default_budget(&*plan.trial.subject));
     let options =
         HuntOptions { budget, runs, events, stops_at_first: first, corpus: arguments.corpus.clone(), shard };
     let printer = Printer {

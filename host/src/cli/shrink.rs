@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use anyhow::{Result, bail};
 use clap::Args;
-use glomers_campaign::Plan;
 use glomers_campaign::counterexample::why_large;
+use glomers_campaign::default_budget;
 use glomers_search::shrink::Candidate;
 
 use super::divergence;
@@ -60,11 +60,6 @@ fn shrink_file(arguments: &Arguments) -> Result<()> {
         bail!("{}: {reason}", ready.scenario.path.display());
     }
     super::tested::note();
-    let first = Candidate::of(&trial.test, &outcome);
-    shrink(&ready.plan, first, &problem, arguments.budget.unwrap_or_else(|| default_budget(&ready.plan)))
-}
-
-/// The default time limit for a hunt or for shrinking.
-pub(super) fn default_budget(plan: &Plan) -> Duration {
-    glomers_campaign::default_budget(&*plan.trial.subject)
+    let budget = arguments.budget.unwrap_or_else(|| default_budget(&*trial.subject));
+    shrink(&ready.plan, Candidate::of(&trial.test, &outcome), &problem, budget)
 }
