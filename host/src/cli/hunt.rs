@@ -71,7 +71,7 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "N", help_heading = "Hunt")]
     runs: Option<u64>,
 
-    /// Stop after N simulated events in total.
+    /// Stop after the batch of runs that reaches N simulated events.
     #[arg(long, value_name = "N", help_heading = "Hunt")]
     events: Option<u64>,
 
